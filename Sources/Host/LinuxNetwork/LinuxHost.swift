@@ -74,7 +74,7 @@ public final class LinuxHost: @unchecked Sendable {
     // Protocol 0: it only sends.
     frameSender = try SocketDescriptor(AF_PACKET, SOCK_RAW, 0, for: .openPacketSocket, subject: "ARP and ND")
     neighbors = [try .forClaims(.ipv4), try .forClaims(.ipv6)]
-    envelopes = try EnvelopeSockets(for: .states, families: receivers.map(\.family))
+    envelopes = try EnvelopeSockets(for: .hellos, families: receivers.map(\.family))
     connectionSockets = try EnvelopeSockets(for: .connections, families: receivers.map(\.family))
     route = try NetlinkSocket(queueBytes: Self.requestQueueBytes)
     changes = try NetlinkSocket(groups: NetlinkSocket.linksAndAddresses, queueBytes: Self.changeQueueBytes)
@@ -468,7 +468,7 @@ extension LinuxHost {
 // MARK: - Envelopes between nodes
 
 extension LinuxHost {
-  /// The descriptors that are readable when an envelope has arrived in the traffic class for states.
+  /// The descriptors that are readable when an envelope has arrived in the traffic class for hellos.
   public var envelopeDescriptors: [CInt] { envelopes.descriptors }
 
   /// The number of UDP datagrams that the kernel's filter has dropped.
@@ -479,7 +479,7 @@ extension LinuxHost {
   /// - Parameter descriptor: one of `envelopeDescriptors` that is readable; nil for all.
   public func nextEnvelope(from descriptor: CInt?) -> ReceivedEnvelope? { envelopes.receive(from: descriptor) }
 
-  /// Sends an envelope in the traffic class for states. Errors are ignored, because states are repeated.
+  /// Sends an envelope in the traffic class for hellos. Errors are ignored, because hellos are repeated.
   ///
   /// - Returns: False if this host's firewall has refused it.
   @discardableResult

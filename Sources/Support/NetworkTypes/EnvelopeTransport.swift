@@ -20,7 +20,7 @@ public enum EnvelopeTransport: String, Sendable, Hashable, CaseIterable {
 /// A class of traffic between nodes. Each class has sockets and keys of its own, so that a long list of connections
 /// never queues before a hello.
 public enum TrafficClass: UInt8, Sendable, Hashable {
-  case states
+  case hellos
   case connections
 }
 
@@ -105,9 +105,9 @@ public struct EnvelopeFilter: Sendable, Hashable {
 
   public init(keyIDs: [UInt32]) { self.keyIDs = keyIDs }
 
-  /// Whether the kernel's filter program passes the envelope in the traffic class for states.
+  /// Whether the kernel's filter program passes the envelope in the traffic class for hellos.
   public func passes(_ envelope: ReceivedEnvelope) -> Bool {
-    guard envelope.bytes.dropFirst(EnvelopeOffset.trafficClass).first == TrafficClass.states.rawValue else {
+    guard envelope.bytes.dropFirst(EnvelopeOffset.trafficClass).first == TrafficClass.hellos.rawValue else {
       return false
     }
     guard keyIDs.contains(envelope.keyID) else { return openPaths.contains(envelope.path) }

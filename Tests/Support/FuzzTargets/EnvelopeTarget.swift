@@ -148,7 +148,7 @@ private struct Victim {
       addresses: [HeldAddress(address: address, isOurs: false)])
     handle(.start([interface]))
     for envelope in run(for: .seconds(6)) {
-      let content = Envelope(envelope.bytes)?.open(with: EnvelopeKey(key, trafficClass: .states, to: Self.member))
+      let content = Envelope(envelope.bytes)?.open(with: EnvelopeKey(key, trafficClass: .hellos, to: Self.member))
       guard let message = content.flatMap(PeerMessage.init(decoding:)) else { continue }
       echo = PeerMessage.Echo(message.stamp)
     }
@@ -191,7 +191,7 @@ private struct Victim {
   mutating func deliver(sealing body: [UInt8]) {
     stamp.microseconds += 1
     let content = PeerMessage.encode(body, stamp: stamp, echo: echo)
-    deliver(Envelope.seal(content, from: Self.member, with: EnvelopeKey(key, trafficClass: .states, to: Self.own)))
+    deliver(Envelope.seal(content, from: Self.member, with: EnvelopeKey(key, trafficClass: .hellos, to: Self.own)))
   }
 
   /// The list is in the stream that the node asks for, unless it names another one.

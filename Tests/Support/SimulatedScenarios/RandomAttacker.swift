@@ -105,7 +105,7 @@ extension Simulation {
       report.addresses = configuration.addresses.map { AddressDigest($0.address.ip) }
       return report
     }
-    let key = EnvelopeKey(ClusterKey(using: &attacker.random), trafficClass: .states, to: member.ownAddress)
+    let key = EnvelopeKey(ClusterKey(using: &attacker.random), trafficClass: .hellos, to: member.ownAddress)
     let stamp = PeerMessage.Stamp(incarnation: attacker.random.next(), microseconds: attacker.random.next())
     for body in PeerMessage.bodies(of: Hello(requestsReply: flag(), routers: routers)) {
       var sealed = Envelope.seal(PeerMessage.encode(body, stamp: stamp, echo: nil), from: member.address, with: key)

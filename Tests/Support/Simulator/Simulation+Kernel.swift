@@ -209,9 +209,9 @@ extension Simulation {
   /// Requests to take over are part of the run's transcript; other hellos are not.
   private mutating func note(_ bytes: [UInt8], from node: Int) {
     guard let envelope = Envelope(bytes), let receiver = owners[envelope.receiver],
-      let content = envelope.open(with: EnvelopeKey(.simulated, trafficClass: .states, to: envelope.receiver))
+      let content = envelope.open(with: EnvelopeKey(.simulated, trafficClass: .hellos, to: envelope.receiver))
     else { return }
-    for router in PeerMessage(decoding: content)?.hello?.routers ?? [] where router.request == .takeOver {
+    for router in PeerMessage(decoding: content)?.hello.routers ?? [] where router.request == .takeOver {
       trace.append(.named(hosts[node].name, successor: hosts[receiver].name, router.vrid))
     }
   }

@@ -14,7 +14,7 @@ struct EnvelopeTests {
   private static let digits = "000102030405060708090a0b0c0d0e0f101112131415161718191a1b1c1d1e1f"
   private static let clusterKey = ClusterKey(hexadecimal: digits)!
   private static let sender = ip("10.0.0.31")
-  private static let key = EnvelopeKey(clusterKey, trafficClass: .states, to: ip("10.0.0.32"))
+  private static let key = EnvelopeKey(clusterKey, trafficClass: .hellos, to: ip("10.0.0.32"))
 
   private static func bytes(_ hexadecimal: String) -> [UInt8] {
     let digits = hexadecimal.compactMap(\.hexDigitValue)
@@ -123,7 +123,7 @@ struct EnvelopeTests {
       #expect(Envelope(Array(sealed[..<index])) == nil)
     }
     let others = [
-      EnvelopeKey(Self.clusterKey, trafficClass: .states, to: Self.sender),
+      EnvelopeKey(Self.clusterKey, trafficClass: .hellos, to: Self.sender),
       EnvelopeKey(Self.clusterKey, trafficClass: .connections, to: Self.key.receiver),
     ]
     #expect(others.allSatisfy { $0.cipherKey != Self.key.cipherKey && Envelope(sealed)?.open(with: $0) == nil })
@@ -146,7 +146,7 @@ struct EnvelopeTests {
     var wire = try WireMessage(serializedBytes: PeerMessage.bodies(of: Self.hello(routers: 3))[0])
     wire.routers[0].vrid = 257
     wire.routers[2].intervalCentiseconds = 0
-    #expect(PeerMessage(decoding: wire.encoded)?.hello?.routers.map(\.vrid) == [vrid(2)])
+    #expect(PeerMessage(decoding: wire.encoded)?.hello.routers.map(\.vrid) == [vrid(2)])
   }
 
   @Test("A hello that needs many envelopes requests only one reply")
@@ -163,7 +163,7 @@ struct EnvelopeTests {
     let bodies = PeerMessage.bodies(of: Self.hello(routers: 255, addresses: 255, networks: 40), status: status)
     let contents = bodies.map { PeerMessage.encode($0, stamp: stamp, echo: .init(stamp, delay: .seconds(Int.max))) }
     let messages = contents.compactMap(PeerMessage.init(decoding:))
-    #expect(messages.compactMap(\.hello).flatMap(\.routers).map(\.vrid.rawValue) == Array(1...255))
+    #expect(messages.map(\.hello).flatMap(\.routers).map(\.vrid.rawValue) == Array(1...255))
     #expect(messages.flatMap(\.statusParts) == status)
 
     let connection = ClientConnection(from: (ip("fd00::7"), .max), to: (ip("fd00::39"), .max))
@@ -172,5 +172,19 @@ struct EnvelopeTests {
       entries: Array(repeating: .began(connection), count: ListMessage.maxEntries))
     #expect(
       (contents + [list.encoded]).allSatisfy { Envelope.seal($0, from: Self.sender, with: Self.key).count <= 1232 })
+  }
+
+  @Test("A ballot of vipd 0.6 is ignored, and does not count as rejected, unlike a damaged one")
+  func ballot() {
+    var inbox = Inbox()
+    inbox.use(ClusterKeys(Self.clusterKey), ownAddresses: [Self.key.receiver])
+    let ballot = PeerMessage.encode(Self.bytes("3a02 0801"), stamp: .init(incarnation: 1, microseconds: 2), echo: nil)
+    var sealed = Envelope.seal(ballot, from: Self.sender, with: Self.key)
+    for rejected in [0, 1] {
+      let verdict = inbox.open(ReceivedEnvelope(sealed, from: .udp, interfaceIndex: 2), at: Instant(sinceBoot: .zero))
+      if case .authentic = verdict { Issue.record("the ballot was delivered") }
+      #expect(inbox.rejected == rejected)
+      sealed[sealed.count - 1] ^= 1
+    }
   }
 }

@@ -50,12 +50,10 @@ extension ClusterConfiguration {
     of router: VirtualRouterEntry, family: IPFamily, for ownNode: NodeEntry
   ) -> FamilyConfiguration? {
     guard let localAddress = address(of: ownNode, in: router, family) else { return nil }
-    let peers = participants(in: router).compactMap { peer -> Peer? in
-      guard peer.name != ownNode.name, let address = address(of: peer, in: router, family) else { return nil }
-      let priority = router.candidates.first { $0.node == peer.name }?.priority
-      return Peer(
-        node: peer.name.rawValue, address: address,
-        healthyPriority: priority.flatMap { router.on(peer.name).effectivePriority(of: $0, failed: []) })
+    let peers = router.candidates.filter { $0.node != ownNode.name }.compactMap { peer -> Peer? in
+      guard let entry = node(named: peer.node), let address = address(of: entry, in: router, family) else { return nil }
+      let priority = router.on(peer.node).effectivePriority(of: peer.priority, failed: [])
+      return Peer(node: peer.node.rawValue, address: address, healthyPriority: priority)
     }
     return FamilyConfiguration(
       localAddress: localAddress,

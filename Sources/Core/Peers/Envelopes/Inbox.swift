@@ -30,7 +30,7 @@ struct Inbox: Sendable {
 
   mutating func use(_ clusterKeys: ClusterKeys?, ownAddresses: Set<IPAddress>) {
     keys = (clusterKeys?.all ?? []).flatMap { key in
-      ownAddresses.map { EnvelopeKey(key, trafficClass: .states, to: $0) }
+      ownAddresses.map { EnvelopeKey(key, trafficClass: .hellos, to: $0) }
     }
   }
 
@@ -41,8 +41,10 @@ struct Inbox: Sendable {
       if unknownKeyGuard.recordUseless(received, at: now) { isFilterStale = true }
       return envelope.map(Verdict.unknownKey) ?? .invalid
     }
-    guard let envelope, let content = envelope.open(with: key), let message = PeerMessage(decoding: content) else {
-      rejected += 1
+    let content = envelope?.open(with: key)
+    guard let envelope, let message = content.flatMap(PeerMessage.init(decoding:)) else {
+      // A ballot of vipd 0.6 is authentic, so it is ignored silently.
+      if content == nil { rejected += 1 }
       countUseless(received, at: now)
       return .invalid
     }

@@ -136,7 +136,7 @@ extension Members {
     inbox.use(keys, ownAddresses: roster.ownAddresses.union(all.map(\.ownAddress)))
     for index in all.indices {
       let member = all[index]
-      all[index].sealingKey = keys.map { keys in EnvelopeKey(keys.sealing, trafficClass: .states, to: member.address) }
+      all[index].sealingKey = keys.map { keys in EnvelopeKey(keys.sealing, trafficClass: .hellos, to: member.address) }
       all[index].paths.use(host.interface(with: member.ownAddress)?.index, among: host.interfaces)
       if keys == nil { all[index].runsVipd = false }
     }
@@ -175,7 +175,7 @@ public struct Delivery: Sendable {
     /// A request that cannot be proven to be recent, because one of the two nodes has restarted or the request is a
     /// replay. This node's response echoes the stamp, and the member's response to that proves that it is alive.
     case unprovenRequest(PeerMessage.Stamp)
-    /// A message that may be older than the member's latest one, or has no content that this node can use.
+    /// A message that may be older than the member's latest one.
     case outdated
   }
 }
@@ -215,7 +215,7 @@ extension Members {
   private mutating func apply(_ message: PeerMessage, from index: Int, on interface: Int, at now: Instant)
     -> Delivery.Content
   {
-    guard let hello = message.hello else { return .outdated }
+    let hello = message.hello
     let isOnFirstNetwork = interface == all[index].interfaceIndex
     let wasAlive = all[index].isAlive(at: now)
     let isNewIncarnation = message.stamp.incarnation != all[index].clock.incarnation

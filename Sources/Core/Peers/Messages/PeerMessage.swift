@@ -9,7 +9,7 @@ import SwiftProtobuf
 public struct PeerMessage: Sendable, Hashable {
   public let stamp: Stamp
   public let echo: Echo?
-  public let hello: Hello?
+  public let hello: Hello
   public let statusParts: [StatusPart]
 
   /// When a message was made, by its sender's clock.
@@ -38,12 +38,12 @@ public struct PeerMessage: Sendable, Hashable {
     }
   }
 
-  /// Decodes a message; nil if the bytes are malformed.
+  /// Decodes a message; nil if the bytes are malformed, or contain no hello.
   public init?(decoding bytes: [UInt8]) {
-    guard let wire = try? WireMessage(serializedBytes: bytes) else { return nil }
+    guard let wire = try? WireMessage(serializedBytes: bytes), wire.hasHello else { return nil }
     stamp = Stamp(wire.stamp)
     echo = wire.hasEcho ? Echo(Stamp(wire.echo), delay: .microseconds(wire.echoDelayMicroseconds)) : nil
-    hello = wire.hasHello ? Hello(wire.hello, routers: wire.routers) : nil
+    hello = Hello(wire.hello, routers: wire.routers)
     statusParts = wire.statusParts.compactMap(StatusPart.init)
   }
 }
@@ -57,7 +57,7 @@ extension PeerMessage {
   private static let maxBodySize = Envelope.capacity - maxStampAndEchoSize
   private static let maxStampAndEchoSize = 55
 
-  /// Encodes a complete message by adding a stamp and an echo to a body from ``body(of:)`` or ``bodies(of:status:)``.
+  /// Encodes a complete message by adding a stamp and an echo to a body from ``bodies(of:status:)``.
   public static func encode(_ body: [UInt8], stamp: Stamp, echo: Echo?) -> [UInt8] {
     var wire = WireMessage()
     wire.stamp = stamp.wire

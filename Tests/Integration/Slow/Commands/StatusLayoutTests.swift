@@ -120,7 +120,7 @@ struct StatusLayoutTests {
       try await cluster.holder(is: "n1")
       try await cluster.inject(.hostCrash, on: "n2")
       let key = try #require(ClusterKey(hexadecimal: String(repeating: "12", count: 32)))
-      let sealing = EnvelopeKey(key, trafficClass: .states, to: try #require(IPAddress("10.0.10.31")))
+      let sealing = EnvelopeKey(key, trafficClass: .hellos, to: try #require(IPAddress("10.0.10.31")))
       let envelope = Envelope.seal([1, 2, 3], from: try #require(IPAddress("10.0.10.32")), with: sealing)
       let escaped = envelope.map { "\\x" + String($0, radix: 16) }.joined()
       let sender = "printf '\(escaped)' >/run/junk; while sleep 0.3; do cat /run/junk >/dev/udp/10.0.10.31/9112; done"

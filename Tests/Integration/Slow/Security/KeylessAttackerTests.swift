@@ -28,7 +28,7 @@ struct KeylessAttackerTests {
     let body = PeerMessage.bodies(of: Hello(requestsReply: true, routers: [router]))[0]
     let content = PeerMessage.encode(body, stamp: .init(incarnation: 1, microseconds: 1), echo: nil)
     let sealingKey = try EnvelopeKey(
-      #require(ClusterKey(hexadecimal: key)), trafficClass: .states, to: #require(IPAddress(receiver)))
+      #require(ClusterKey(hexadecimal: key)), trafficClass: .hellos, to: #require(IPAddress(receiver)))
     let ticket = sealingKey.ticket(at: Int(Duration.wallClock.components.seconds))
     return try Envelope.seal(content, from: #require(IPAddress(sender)), with: sealingKey, ticket: ticket)
   }
