@@ -9,6 +9,9 @@ public protocol Checker: Sendable {
   /// - Parameter model: the cluster after the step.
   /// - Returns: a message for each violation.
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String]
+
+  /// Whether the checker's main rule applies now, to at least one node or virtual router.
+  func isActive(_ model: ClusterModel) -> Bool
 }
 
 /// A virtual router on one node, which most checkers use as a key.
@@ -34,6 +37,7 @@ public struct CheckedSimulation: Sendable {
   public private(set) var transcript: Transcript
   /// Which nodes held each virtual router's addresses, and when.
   public private(set) var history: HoldingHistory
+  public private(set) var activity: CheckerActivity
   private var simulation: Simulation
   private var checkers: [any Checker]
 
@@ -49,6 +53,7 @@ public struct CheckedSimulation: Sendable {
     model = ClusterModel(cluster)
     transcript = Transcript(of: cluster, detail: detail)
     history = HoldingHistory(model.vrids)
+    activity = CheckerActivity(activeSamples: checkers.map { _ in 0 })
     self.checkers = checkers
   }
 
@@ -82,6 +87,7 @@ public struct CheckedSimulation: Sendable {
   mutating func report(_ violation: Violation) { violations.append(violation) }
 
   private mutating func observe(_ step: Step) {
+    activity.sample(checkers, model, before: step)
     model.take(step)
     transcript.record(step)
     history.record(step, model)

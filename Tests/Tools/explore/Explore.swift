@@ -18,12 +18,11 @@ import Simulator
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
       fail("usage: explore [[digest] FIRST-LAST | base SEED | twice SEED | FILE.txt], for example: explore 1-20000")
     }
-    let failures = explore(range) {
-      ScenarioGenerator.scenario(seed: $0).run(detail: .nothing).examination.violations.first?.rule
-    }
+    let (failures, activity) = explore(range)
     for failure in failures.prefix(reportLimit) { print(report(failure)) }
     let rest = failures.dropFirst(reportLimit)
     if !rest.isEmpty { print("… and \(rest.count) more: \(rest.map { "\($0.seed)" }.joined(separator: ", "))") }
+    for (checker, percent) in activity.percentages { print("\(checker) was active for \(percent)% of the time") }
     let rules = Dictionary(grouping: failures, by: \.rule).mapValues(\.count).sorted { $0.key < $1.key }
     let list = rules.map { "\($0.key) \($0.value)" }.joined(separator: ", ")
     print("\(range.count) seeds, \(failures.count) violated an invariant" + (list.isEmpty ? "" : ": \(list)"))
@@ -79,32 +78,37 @@ private struct Failure: Sendable {
 
 /// Uses a process for each core, not a thread: without threads, `run` can build with reference counts that are not
 /// atomic.
-private func explore(_ range: ClosedRange<UInt64>, _ violation: (UInt64) -> String?) -> [Failure] {
+private func explore(_ range: ClosedRange<UInt64>) -> (failures: [Failure], activity: CheckerActivity) {
   var ends: [CInt] = [0, 0]
   guard pipe(&ends) == 0, let results = fdopen(ends[0], "r") else { fail("pipe: \(String(cString: strerror(errno)))") }
   let cores = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
   for core in 0..<cores where clinux_fork() == 0 {
     close(ends[0])
     for seed in stride(from: range.lowerBound + UInt64(core), through: range.upperBound, by: cores) {
-      write("\(seed) \(violation(seed) ?? "")\n", to: ends[1])
+      let run = ScenarioGenerator.scenario(seed: seed).run(detail: .nothing).examination
+      let counts = ([run.activity.samples] + run.activity.activeSamples).map(\.description).joined(separator: ",")
+      write("\(seed) \(counts) \(run.violations.first?.rule ?? "")\n", to: ends[1])
     }
     exit(0)
   }
   close(ends[1])
   var failures: [Failure] = []
+  var activity = CheckerActivity()
   var finished = 0
-  while let words = readLine(from: results)?.split(separator: " ", maxSplits: 1) {
+  while let words = readLine(from: results)?.split(separator: " ", maxSplits: 2) {
     finished += 1
-    if words.count == 2, let seed = UInt64(words[0]) {
-      failures.append(Failure(seed: seed, rule: String(words[1])))
+    let counts = words[1].split(separator: ",").compactMap { Int($0) }
+    activity.add(CheckerActivity(samples: counts[0], activeSamples: Array(counts.dropFirst())))
+    if words.count == 3, let seed = UInt64(words[0]) {
+      failures.append(Failure(seed: seed, rule: String(words[2])))
       show("")
-      write("seed \(seed): \(words[1])\n")
+      write("seed \(seed): \(words[2])\n")
     }
     if finished % 50 == 0 { show("\(finished) of \(range.count) seeds, \(failures.count) violated an invariant") }
   }
   show("")
   guard finished == range.count else { fail("only \(finished) of \(range.count) seeds ran: a simulation crashed") }
-  return failures.sorted { $0.seed < $1.seed }
+  return (failures.sorted { $0.seed < $1.seed }, activity)
 }
 
 private func report(_ failure: Failure) -> String {

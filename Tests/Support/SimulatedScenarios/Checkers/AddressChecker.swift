@@ -10,6 +10,8 @@ struct AddressChecker: Checker {
   /// The installed addresses, updated with each trace event of a step.
   private var installed: [Place: Set<IPAddress>] = [:]
 
+  func isActive(_ model: ClusterModel) -> Bool { !model.nodes.allSatisfy(model.isAbsent) }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     guard step.trace.contains(where: \.concernsAddresses) else { return [] }
     return step.trace.compactMap { prematureAnnouncement($0, model) } + differences(model)

@@ -10,6 +10,8 @@ struct AdvertisementChecker: Checker {
   /// The nodes that prepared a handover before this step.
   private var werePreparing: [String] = []
 
+  func isActive(_ model: ClusterModel) -> Bool { model.quietSince != nil }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     let missedAdvertisements = missedAdvertisements(step, model)
     defer { werePreparing = model.nodes.filter { !$0.preparing.isEmpty }.map(\.name) }

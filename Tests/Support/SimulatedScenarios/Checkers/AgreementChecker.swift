@@ -15,8 +15,10 @@ struct AgreementChecker: Checker {
   /// The last disturbance after which the settled cluster was checked.
   private var checkedDisturbanceAt: Instant?
 
+  func isActive(_ model: ClusterModel) -> Bool { model.isSettled }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
-    guard model.isSettled else { return [] }
+    guard isActive(model) else { return [] }
     // Without a new disturbance, only a transition can change the result.
     guard checkedDisturbanceAt != model.lastDisturbance || step.trace.contains(where: \.isTransition) else { return [] }
     checkedDisturbanceAt = model.lastDisturbance

@@ -9,15 +9,21 @@ struct BlockedVRRPChecker: Checker {
   /// The last disturbance after which each virtual router was checked.
   private var checkedDisturbanceAt: [VRID: Instant] = [:]
 
+  func isActive(_ model: ClusterModel) -> Bool { isBlocked(model) && model.vrids.contains { isJudgeable($0, model) } }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
-    guard !model.carriesVRRP || model.nodes.contains(where: { !$0.hasLink }) else { return [] }
+    guard isBlocked(model) else { return [] }
     return model.vrids.compactMap { vrid in
-      guard checkedDisturbanceAt[vrid] != model.lastDisturbance,
-        model.isSettledDirectly(vrid) && !model.hasOutcast(vrid)
-      else { return nil }
+      guard checkedDisturbanceAt[vrid] != model.lastDisturbance, isJudgeable(vrid, model) else { return nil }
       checkedDisturbanceAt[vrid] = model.lastDisturbance
       return violation(about: vrid, model)
     }
+  }
+
+  private func isBlocked(_ model: ClusterModel) -> Bool { !model.carriesVRRP || model.nodes.contains { !$0.hasLink } }
+
+  private func isJudgeable(_ vrid: VRID, _ model: ClusterModel) -> Bool {
+    model.isSettledDirectly(vrid) && !model.hasOutcast(vrid)
   }
 
   private func violation(about vrid: VRID, _ model: ClusterModel) -> String? {

@@ -14,9 +14,11 @@ struct DemotionChecker: Checker {
   private var closedNodes: Set<String> = []
   private var lastIncident = Instant(sinceBoot: .zero)
 
+  func isActive(_ model: ClusterModel) -> Bool { model.time >= lastIncident + Self.timeLimit && model.carriesVRRP }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     for event in step.trace { record(event, at: step.time) }
-    guard step.time >= lastIncident + Self.timeLimit, model.carriesVRRP else { return [] }
+    guard isActive(model) else { return [] }
     let overdue = demoted.filter { isRepaired($0, model) }
     demoted.subtract(overdue)
     return overdue.map { "\($0.node), VRID \($0.vrid): still demoted long after its repair" }.sorted()
@@ -46,7 +48,7 @@ struct DemotionChecker: Checker {
   }
 }
 
-extension ClusterModel.NodeModel {
+extension NodeModel {
   /// Whether this node runs, has a network, and has `other` as a peer in the virtual router.
   fileprivate func talks(to other: Self, in vrid: VRID) -> Bool {
     guard isRunning, !isFrozen, hasLink, !hasFirewall, let configuration = configuration(of: vrid) else { return false }

@@ -23,6 +23,8 @@ struct HandOverChecker: Checker {
     case word
   }
 
+  func isActive(_ model: ClusterModel) -> Bool { !settled.isEmpty || !expectedTakeovers.isEmpty }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     let violations = overdue(step.time)
     for case .transition(let node, let vrid, let transition) in step.trace where transition.to == .active {

@@ -40,12 +40,15 @@ struct NeighborChecker: Checker {
   /// Time for the repeated announcements after a conflict, including their arrival.
   private static let announcingTime: Duration = .milliseconds(250)
 
+  func isActive(_ model: ClusterModel) -> Bool {
+    guard let quiet = model.quietSince else { return false }
+    return model.time >= quiet + model.settlingTime + Self.announcingTime
+  }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     for event in step.trace { note(event, model) }
     noteLastAdvertisements(step)
-    guard let quiet = model.quietSince, checkedDisturbanceAt != model.lastDisturbance,
-      step.time >= quiet + model.settlingTime + Self.announcingTime
-    else { return [] }
+    guard checkedDisturbanceAt != model.lastDisturbance, isActive(model) else { return [] }
     checkedDisturbanceAt = model.lastDisturbance
     return model.vrids.flatMap { violations(about: $0, model) }
   }

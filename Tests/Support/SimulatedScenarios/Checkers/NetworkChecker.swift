@@ -15,6 +15,10 @@ struct NetworkChecker: Checker {
     var end: Instant
   }
 
+  func isActive(_ model: ClusterModel) -> Bool {
+    model.lastNetworkFault != nil && model.vrids.contains { isJudgeable($0, model) }
+  }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     if model.isSettled { discoveredNodes = Set(model.nodes.filter { $0.isRunning && $0.hasLink }.map(\.name)) }
     guard model.lastNetworkFault != nil else { return [] }
@@ -44,8 +48,7 @@ struct NetworkChecker: Checker {
     guard model.networks.haveCleanLinks, !model.isStalled, !model.isAttacked else { return false }
     let files = model.nodes.compactMap { $0.configuration(of: vrid) }
     return model.nodes.allSatisfy { node in
-      !node.isFrozen && !node.isHanging && !node.hasManualAddresses
-        && !node.hasOrphanedAddresses
+      !node.lacksControl && !node.hasManualAddresses
         && (!node.isRunning || discoveredNodes.contains(node.name)) && model.isNamedByAll(node, vrid)
     } && files.allSatisfy { Set($0.addresses) == Set(files[0].addresses) }
   }

@@ -27,6 +27,8 @@ struct OneHolderChecker: Checker {
   /// Whether any virtual router had more than one holder after the last step that could change that.
   private var hasSeveral = false
 
+  func isActive(_ model: ClusterModel) -> Bool { model.carriesFrames && !model.isStalled }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     if step.trace.contains(where: \.mayChangeHolders) {
       hasSeveral = model.vrids.contains { model.active($0).count > 1 || model.holders($0).count > 1 }
@@ -42,7 +44,7 @@ struct OneHolderChecker: Checker {
       let isFirst = model.active(vrid).count == 1 || asked[vrid] != false
       asked[vrid] = isCalm && transition.reason.isSilence && step.time - lastOutage > model.longestLease && isFirst
     }
-    guard model.carriesFrames, !model.isStalled else {
+    guard isActive(model) else {
       since = [:]
       excused = Set(model.vrids.filter { max(model.holders($0).count, model.active($0).count) > 1 })
       // Record the outage, because probes may have been lost in it. Takeovers shortly afterward do not count as probed.

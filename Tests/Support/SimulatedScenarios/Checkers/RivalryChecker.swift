@@ -24,6 +24,8 @@ struct RivalryChecker: Checker {
   /// How long a response may be delayed, because one response covers all advertisements that arrive within this time.
   private static let answerDistance: Duration = .milliseconds(10)
 
+  func isActive(_ model: ClusterModel) -> Bool { model.quietSince != nil }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     defer { noteLastResorts(step, model) }
     guard let quiet = model.quietSince else {

@@ -16,11 +16,13 @@ struct StabilityChecker: Checker {
   /// The trackers that are down, as pairs of `[node name, tracker name]`.
   private var failedTrackers: Set<[String]> = []
 
+  func isActive(_ model: ClusterModel) -> Bool { model.quietSince != nil }
+
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     if step.trace.contains(where: \.isSpinning) { return ["a router's next deadline is in the past"] }
     if step.trace.contains(where: \.isDisturbance) { activations = [:] }
     let earlyPreemptions = earlyPreemptions(step, model)
-    guard model.quietSince != nil else { return earlyPreemptions }
+    guard isActive(model) else { return earlyPreemptions }
     var violations = earlyPreemptions
     for case .transition(let node, let vrid, let transition) in step.trace {
       if model.isSettled {

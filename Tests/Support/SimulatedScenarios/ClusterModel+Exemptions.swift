@@ -1,0 +1,100 @@
+// When the checkers' guarantees apply. Most of them hold only some time after a fault:
+// - A *disturbance* is anything that may cause an election, such as an injected fault, or a node noticing one.
+// - The cluster is *quiet* once the network works and no fault is still in progress; see `quietSince`.
+// - It is *settled* once it has been quiet for long enough to finish any election; see `settlingTime`.
+//
+// An exemption that never ends would turn checkers off unnoticed, so `CheckerActivity` measures how long each applies.
+
+import NetworkTypes
+import VRRP
+
+extension ClusterModel {
+  /// Whether all nodes can exchange hellos, even if VRRP is blocked, and no attacker or manually added address
+  /// interferes.
+  public var carriesFrames: Bool {
+    guard networks.carriesFrames, time > attackEnd else { return false }
+    return nodes.allSatisfy { $0.hasLink && $0.downLinks.isEmpty && !$0.hasManualAddresses }
+  }
+
+  /// Whether a node is short of CPU time.
+  public var isStalled: Bool { time < stalledUntil }
+
+  /// Whether the networks deliver all frames, including VRRP. If not, a holder may renew its lease after its peers last
+  /// heard it advertise.
+  public var carriesVRRP: Bool { networks.isWhole }
+
+  /// Whether the nodes have had enough undisturbed time to agree on one holder through hellos, even if VRRP is blocked.
+  public func isSettledDirectly(_ vrid: VRID) -> Bool {
+    guard networks.carriesFrames, time >= lastFaultEnd + settlingTime + longestLease else { return false }
+    return nodes.allSatisfy { node in
+      let exchangesHellos = node.hasLink || isIsolated(node, vrid)
+      return exchangesHellos && !node.isDisturbed && !node.hasManualAddresses
+    }
+  }
+
+  /// When the last disturbance ended; nil while one is in progress. Examples are an impaired network, a frozen process,
+  /// and addresses of a killed vipd whose lease has not expired yet.
+  public var quietSince: Instant? {
+    guard networks.isWhole, !isStalled, !isAttacked, !mayLackNetwork else { return nil }
+    guard !nodes.contains(where: { $0.isDisturbed || $0.hasFirewall }) else { return nil }
+    return max(lastFaultEnd, lastWaitEnd)
+  }
+
+  private var lastFaultEnd: Instant { max(lastDisturbance, stalledUntil, attackEnd) }
+
+  /// The end of the last timer that vipd may wait for after a fault.
+  private var lastWaitEnd: Instant { max(leaseEnd, networkReviewEnd, lastDampingEnd, readinessEnd) }
+
+  /// When a node that had failed repeatedly last got the right to preempt a healthy one.
+  private var lastDampingEnd: Instant {
+    var last = Instant(sinceBoot: .zero)
+    // Iterate by index, because copying the nodes would take a fifth of the run time of randomized simulations.
+    for index in nodes.indices {
+      for end in nodes[index].dampedUntil.values where end <= time { last = max(last, end) }
+    }
+    return last
+  }
+
+  /// Whether advertisements have been delivered long enough that every node has received one from every Active Router
+  /// since `begin`.
+  public func hasHeard(since begin: Instant) -> Bool {
+    quietSince != nil && time > max(begin, lastInterruption, stalledUntil) + longestInterval + worstLatency
+  }
+
+  /// Whether all packets have arrived that were sent before the last disturbance ended.
+  public var hasDelivered: Bool { quietSince.map { time > $0 + worstLatency } ?? false }
+
+  /// How long an election can take after the last disturbance.
+  ///
+  /// In the worst case, an Active Router with a low priority dies, and a Backup notices it (Active_Down_Interval: less
+  /// than four intervals). The next Active Router is not the right one either. The right one receives its advertisement
+  /// (one interval), may have to wait (`preempt: {after: …}`), receives another one (one interval), and waits for its
+  /// Skew_Time (less than one interval).
+  public var settlingTime: Duration {
+    let lease = mayWaitForLease ? longestLease : .zero
+    // Nodes with different versions or transports wait for each other's hellos.
+    let hello = compatibility.mixedVRIDs.isEmpty ? .zero : max(.seconds(1), longestInterval) + .milliseconds(100)
+    // Allow extra time at short intervals: a successor that still follows an earlier holder takes over only when the
+    // request is repeated.
+    let elections = max(longestInterval * 9, longestInterval * 4 + .milliseconds(250))
+    return elections + Self.helloDistance * 4 + longestDelay + worstLatency * 4 + lease + hello
+  }
+
+  /// Whether probes get replies that a Backup may mistake for the unexpired lease of a killed vipd.
+  private var mayWaitForLease: Bool {
+    nodes.indices.contains { index in
+      let isBlamedForUnknownHost = hasSeenUnknownHost && nodes[index].hasPower && !nodes[index].isRunning
+      let hasOldAddresses = !nodes[index].abandoned.isEmpty && nodes[index].hasAbandonedAddresses
+      return isBlamedForUnknownHost || hasOldAddresses || nodes[index].hasManualAddresses
+    }
+  }
+
+  /// The minimum time between two hellos. Each step of an election may have to wait this long.
+  static let helloDistance: Duration = .milliseconds(10)
+
+  /// How long a Backup may wait for the end of another host's lease, if that is longer than Active_Down_Interval.
+  public var longestLease: Duration { max(longestInterval + .seconds(4), longestInterval * 4) }
+
+  /// Whether the settling time has passed.
+  public var isSettled: Bool { quietSince.map { time >= $0 + settlingTime } ?? false }
+}
