@@ -17,6 +17,11 @@ final class PersistentFile: Sendable {
   /// Whether a write has failed since the last retry was queued. So retries do not pile up while a disk hangs.
   private let needsRetry = Atomic(false)
 
+  struct OpenFailure: Error, CustomStringConvertible {
+    let description: String
+    let code: CInt
+  }
+
   private enum Change {
     case replacement([UInt8])
     case addition([UInt8])
@@ -25,7 +30,7 @@ final class PersistentFile: Sendable {
   /// - Parameters:
   ///   - socket: the control socket, in whose directory the file is if systemd names no other.
   ///   - owner: nil if vipd does not change its user.
-  init(_ name: String, beside socket: String, owner: (user: uid_t, group: gid_t)?) throws(ControlFailure) {
+  init(_ name: String, beside socket: String, owner: (user: uid_t, group: gid_t)?) throws(OpenFailure) {
     let directory =
       Terminal.variable("STATE_DIRECTORY").map { FilePath($0) } ?? FilePath(socket).removingLastComponent()
     path = directory.appending(name).string
@@ -33,7 +38,7 @@ final class PersistentFile: Sendable {
       file = try FileDescriptor.open(
         path, .readWrite, options: [.create, .closeOnExec, .noFollow], permissions: .ownerReadWrite)
     } catch {
-      throw ControlFailure("\(path): cannot open: \(error)")
+      throw OpenFailure(description: "\(path): cannot open: \(error)", code: (error as? Errno)?.rawValue ?? EIO)
     }
     if let owner { fchown(file.rawValue, owner.user, owner.group) }
   }

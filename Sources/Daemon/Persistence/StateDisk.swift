@@ -2,10 +2,11 @@ import ControlAPI
 import Glibc
 import ProblemTypes
 import Synchronization
+import TextOutput
 
 /// The two files that outlive vipd, and whether their disk still takes writes. Failover works without them.
 final class StateDisk: Sendable {
-  private let files: Result<(state: PersistentFile, history: PersistentFile), ControlFailure>
+  private let files: Result<(state: PersistentFile, history: PersistentFile), PersistentFile.OpenFailure>
   private let lastCheck = Mutex(Check())
 
   private struct Check {
@@ -15,12 +16,15 @@ final class StateDisk: Sendable {
   }
 
   /// Opens both files. The parameters are those of ``PersistentFile``. A failure shows up in ``problem``.
-  init(beside socket: String, owner: (user: uid_t, group: gid_t)?) {
-    do throws(ControlFailure) {
+  ///
+  /// - Throws: If the host is short of files or memory. Another start can succeed, whereas this one would lose a drain.
+  init(beside socket: String, owner: (user: uid_t, group: gid_t)?) throws {
+    do throws(PersistentFile.OpenFailure) {
       let state = try PersistentFile("state.json", beside: socket, owner: owner)
       let history = try PersistentFile("history.jsonl", beside: socket, owner: owner)
       files = .success((state, history))
     } catch {
+      if isShortage(error.code) { throw error }
       files = .failure(error)
     }
   }

@@ -112,7 +112,8 @@ public final class Daemon: Sendable {
     let identity = try Privileges.identity()
     let control = try openControl(loaded.cluster.control, identity)
 
-    let disk = StateDisk(beside: control.path, owner: identity.requiresSwitch ? (identity.user, identity.group) : nil)
+    let disk = try StateDisk(
+      beside: control.path, owner: identity.requiresSwitch ? (identity.user, identity.group) : nil)
     if let problem = disk.examine() { self.logger.warning("\(problem)") }
     let state = disk.state
     let logger = logger

@@ -60,14 +60,16 @@ struct CrashTests {
     }
   }
 
-  @Test("vipd exits for a retry if the host runs out of files while it confines itself", .needs(.strace))
-  func shortage() async throws {
+  /// The first reader of the maps is Swift's runtime, which finds the arguments with them.
+  @Test(
+    "vipd exits for a retry if the host runs out of files during its start", .needs(.strace),
+    arguments: [("/proc/self/maps", 2, "cannot limit access to files"), ("/run/vipd/state.json", 1, "cannot open")])
+  func shortage(path: String, firstFailure: Int, message: String) async throws {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 1), daemons: false) { cluster in
-      // The first reader of this file is Swift's runtime, which finds the arguments with it.
-      let strace = "strace -o /dev/null -P /proc/self/maps -e inject=openat:error=ENFILE:when=2+"
+      let strace = "strace -o /dev/null -P \(path) -e inject=openat:error=ENFILE:when=\(firstFailure)+"
       let script = try cluster.n1.script("exec \(strace) \(Programs.beside("vipd").shellWord) \"$@\"")
       let daemon = try cluster.start("n1", executable: script)
-      #expect(try await daemon.wait() == .exited(71) && daemon.log.contains("cannot limit access to files"))
+      #expect(try await daemon.wait() == .exited(71) && daemon.log.contains(message))
     }
   }
 }
