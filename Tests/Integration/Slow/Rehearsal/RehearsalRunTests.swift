@@ -43,6 +43,7 @@ struct RehearsalRunTests {
     #expect(report.notes.contains { $0.contains("/usr/lib/vipd-test/check-proxy is not on this machine") })
     let picture = report.picture()
     #expect(picture.contains("swarm3") && picture.hasSuffix("</svg>\n"))
+    #expect(picture.contains(/power cut on swarm1: no answer for .* \(predicted: \d/))
     struct Document: Decodable { var cluster: String }
     #expect(try JSON.decode(Document.self, from: report.json().utf8).cluster == "swarm-prod")
     #expect(!Files.exists("/usr/lib/vipd-test"))

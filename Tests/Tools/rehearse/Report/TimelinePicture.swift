@@ -170,7 +170,8 @@ private struct TimelinePanel {
     router.rows.enumerated().map { index, row in
       let x = index < legendRows ? 20 : Self.width / 2 + 10
       let y = legendTop + Double(index % legendRows) * Self.legendLine
-      let text = "\(row.number)  \(row.happening) on \(row.node): no answer for \(row.outage.inWords)"
+      var text = "\(row.number)  \(row.happening) on \(row.node): no answer for \(row.outage.inWords)"
+      if let range = row.prediction.outage { text += " (predicted: \(range.inWords))" }
       let kind = row.complaints.isEmpty ? "quiet" : "bad"
       return element("text", ["class": kind, "x": x, "y": y, "font-size": 12], escaped(text))
     }.joined()
