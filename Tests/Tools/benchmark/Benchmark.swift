@@ -23,7 +23,7 @@ import TextOutput
   @Option(help: "The number of open connections in the set-up with many of them; 0 leaves it out.")
   var connections = 10_000
 
-  @Flag(help: "Measure only vipd with the README's cluster file.")
+  @Flag(help: "Measure only the set-up with the README's cluster file.")
   var readme = false
 
   @Flag(
@@ -80,9 +80,8 @@ import TextOutput
     defer { progress.end() }
     for setup in setups {
       progress.say(setup.name)
-      let capable = contenders.filter { $0.supports(setup) }
       // Two clusters with hundreds of routers or thousands of connections would overload a small machine.
-      for group in setup.isHeavy ? capable.map({ [$0] }) : [capable] {
+      for group in setup.isHeavy ? contenders.map({ [$0] }) : [contenders] {
         do {
           report.footprints += try await Footprint.measure(group, setup, for: .seconds(seconds))
         } catch let error as TestbedError {

@@ -15,9 +15,12 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     case typical
     /// Both daemons run the same scripts.
     case scripts
-    /// vipd runs the README's whole cluster file, for which keepalived has no equivalent.
+    /// vipd runs the README's whole cluster file. keepalived runs its two scripts at that file's intervals.
     case readme
   }
+
+  /// The keepalived of the comparison, which `fetch-keepalived` unpacks.
+  private static let keepalivedPath = "\(Repository.root)/.build/keepalived/keepalived"
 
   private static let scripts = [
     (name: "docker", command: ["/usr/bin/pgrep", "dockerd"]),
@@ -74,7 +77,8 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     let daemon: DaemonUnderTest =
       switch self {
       case .vipd: .vipd(file: try Self.clusterFile(setup))
-      case .keepalived: .keepalived { node in Self.keepalivedFile(setup).text(for: node.name, among: nodes) }
+      case .keepalived:
+        .keepalived(executable: Self.keepalivedPath) { Self.keepalivedFile(setup).text(for: $0.name, among: nodes) }
       }
     let cluster = try await Cluster(on: testbed) { _ in
       daemon
@@ -84,6 +88,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       switch setup.checks {
       case .none: break
       case .typical, .scripts: try node.startProcess(named: "dockerd")
+      case .readme where self == .keepalived: try node.startProcess(named: "dockerd")
       case .readme:
         try await node.startEngine()
         try await node.startHTTPService(port: 443)
@@ -95,7 +100,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       try cluster.start(node.name)
       try await cluster.waitForHolders(of: addresses, for: .seconds(1)) { $0 == ["n1"] }
     }
-    if setup.checks == .readme {
+    if self == .vipd, setup.checks == .readme {
       try await eventually("all checks pass, and the standbys reach the address") {
         try cluster["n1"].run(Programs.beside("vipctl"), ["probe"]).status.isSuccess
       }
@@ -103,10 +108,8 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     return cluster
   }
 
-  func supports(_ setup: Setup) -> Bool { self == .vipd || setup.checks != .readme }
-
   func version() throws -> String {
-    try Programs.version(of: self == .vipd ? Programs.beside("vipd") : "keepalived")
+    try Programs.version(of: self == .vipd ? Programs.beside("vipd") : Self.keepalivedPath)
   }
 
   /// The README's file, with the test bed's node names and subnet. A test keeps this example equal to the README.
@@ -159,7 +162,9 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       instance.interval = "\(Double(setup.intervalMs) / 1000)"
       if setup.checks != .none {
         instance.scripts = scripts.map { name, command in
-          KeepalivedInstance.Script(name: name, command: command.joined(separator: " "), interval: "1", weight: 0)
+          let seconds = setup.checks == .readme && name == "docker" ? "5" : "1"
+          return KeepalivedInstance.Script(
+            name: name, command: command.joined(separator: " "), interval: seconds, weight: 0)
         }
       }
       return instance
