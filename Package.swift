@@ -221,7 +221,7 @@ let package = Package(
     program("Tests/Tools/stub", ["Testbed"]),
     program(
       "Tests/Tools/compare", ["Testbed", "Simulator", "Repository", "CLinux", argumentParser] + support,
-      exclude: ["run", "fetch-keepalived", "accepted-losses.txt"]),
+      exclude: ["run", "fetch-keepalived", "accepted-losses.txt", "results.json"]),
     program("Tests/Tools/benchmark", ["Testbed", "Repository", argumentParser] + support, exclude: ["run"]),
     program(
       "Tests/Tools/explore",

@@ -25,7 +25,7 @@ virtual_routers:
     verify: {tcp: 80, failover: true}   # the address leaves a holder that the standby cannot reach
     # The next two lines need a network that does not filter source addresses. Most clouds filter them, and open
     # connections then hang after a planned move instead of being reset, without a warning in `vipctl status`.
-    # connections: keep             # open connections survive a planned move
+    # connections: keep             # connections survive a drain, and a stop for 15 s
     # interval: 300ms               # a dead host is replaced within a second. Use it only with `connections: keep`
     # After a reboot, web1 must be healthy for 30 s before it takes the address back. This lets nginx warm its caches, and a
     # host in a boot loop does not cause outages.

@@ -24,5 +24,5 @@ virtual_routers:
     verify: {tcp: 443, failover: true}   # the address leaves a holder that the standbys cannot reach
     # The next two lines need a network that does not filter source addresses. Most clouds filter them, and open
     # connections then hang after a planned move instead of being reset, without a warning in `vipctl status`.
-    connections: keep               # open connections survive a planned move. Use it for a web proxy, never for a database
+    connections: keep               # connections survive a drain, and a stop for 15 s. Use it for a web proxy, never for a database
     interval: 300ms                 # a dead host is replaced within a second. Use it only with `connections: keep`

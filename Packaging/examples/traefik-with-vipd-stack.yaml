@@ -43,7 +43,7 @@ services:
     labels:
       vipd.address: 192.168.20.60                              # with three addresses, each manager holds one
       # Delete this label and vipd's --interval if your network filters source addresses, or connections hang after a move.
-      vipd.connections: keep                                   # open connections survive a planned move
+      vipd.connections: keep                                   # connections survive a drain, and a stop for 15 s
       vipd.verify: "443"                                       # the standbys test this port as a client would
     stop_grace_period: 20s
     ports:                                                     # with `mode: host`, client source addresses are preserved

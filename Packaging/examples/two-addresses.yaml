@@ -28,7 +28,7 @@ virtual_routers:
     nodes: [node1, node2, node3]    # node1 first, …
     track: [traefik, proxy]
     verify: {tcp: 443}
-    connections: keep               # open connections survive a planned move
+    connections: keep               # connections survive a drain, and a stop for 15 s
 
   - name: blue
     vrid: 32
@@ -36,4 +36,4 @@ virtual_routers:
     nodes: [node2, node1, node3]    # … node2 first: the opposite order gives the opposite roles
     track: [traefik, proxy]
     verify: {tcp: 443}
-    connections: keep               # open connections survive a planned move
+    connections: keep               # connections survive a drain, and a stop for 15 s

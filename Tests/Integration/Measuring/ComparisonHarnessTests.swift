@@ -3,7 +3,7 @@ import Testing
 
 @testable import compare
 
-/// Shows that the comparison injects its faults and counts their damage, by runs of keepalived with known results.
+/// Shows that the comparison injects its faults and counts their damage, by runs with known results.
 @Suite("The comparison's measurements", .secondTier, .needsNamespaces, .usesRealTime)
 struct ComparisonHarnessTests {
   private func play(_ name: String, with contender: Contender = .keepalived) async throws -> Outcome {
@@ -24,6 +24,14 @@ struct ComparisonHarnessTests {
     async let weighted = play("backend-failure/all/2s/script", with: .weightedKeepalived)
     let outcomes = try await [plain, weighted]
     #expect(outcomes[0].secondsWithoutService > 1 && outcomes[1].failed == 0 && outcomes[1].moves == 0, "\(outcomes)")
+  }
+
+  @Test("Clients are watched for long enough to see that a stop, unlike a drain, loses the kept connections")
+  func stopAndDrain() async throws {
+    async let stop = play("stop/holder/for-good/web-proxy", with: .vipd)
+    async let drain = play("drain/holder/for-good/web-proxy", with: .vipd)
+    let outcomes = try await [stop, drain]
+    #expect(outcomes.map(\.failedOpen) == [20, 0] && outcomes.map(\.moves) == [1, 1], "\(outcomes)")
   }
 
   @Test("A drill hits each new holder")

@@ -8,13 +8,13 @@ import TextOutput
 
 /// `compare`: judges vipd by what clients see, beside keepalived.
 ///
-/// Cases/ has what can be played, Stage/ plays it, and Report/ judges it.
+/// Cases/ has what can be played, Harness/ plays it, and Report/ judges it.
 @main struct CompareCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "Tests/Tools/compare/run",
     abstract: "Injects the same faults into vipd and keepalived, and counts what clients lose.",
     discussion: """
-      Without names and without --seed, it runs the fixed set in about 15 minutes, and writes the results into \
+      Without names and without --seed, it runs the fixed set in about 20 minutes, and writes the results into \
       \(BenchmarksPage.path). That page also explains the names and the numbers.
 
       Exit status: 1 if vipd is worse in a case that is not in \(AcceptedLosses.path); otherwise 2 if a case could \
@@ -75,7 +75,7 @@ import TextOutput
     }
 
     let accepted = try AcceptedLosses.committed()
-    let measured = if let results { try read(results) } else { try await measure(cases) }
+    let measured = if let results { try Results(file: results) } else { try await measure(cases) }
     let report = Report(results: measured, accepted: accepted)
     Terminal.write(json ? try JSON.document(measured) : report.text(style: TextStyle(isColored: Terminal.wantsColors)))
 
@@ -105,13 +105,15 @@ import TextOutput
     Terminal.writeToStandardError("results.json and the daemons' logs are in \(Self.outputDirectory).")
     return results
   }
+}
 
-  private func read(_ path: String) throws -> Results {
+extension Results {
+  init(file path: String) throws {
     guard let text = SmallFile.text(path) else { throw InputError("cannot read \(path)") }
     let decoder = JSONDecoder()
     decoder.keyDecodingStrategy = .convertFromSnakeCase
     do {
-      return try decoder.decode(Results.self, from: Data(text.utf8))
+      self = try decoder.decode(Results.self, from: Data(text.utf8))
     } catch {
       throw InputError("\(path) is not a results.json of this program")
     }

@@ -34,6 +34,28 @@ struct JudgmentTests {
     #expect(Outcome(secondsWithoutService: 2.85).isWorse(than: Self.baseline))
   }
 
+  @Test("A win needs more than 20 connections, or more than a second")
+  func winMargin() {
+    #expect(result(failed: [20, 20, 20]).verdict == .same)
+    #expect(result(failed: [19, 19, 19]).verdict == .better)
+    #expect(!Outcome(failedNew: 40, secondsWithoutService: 1.3).isBetter(than: Self.baseline))
+    #expect(Outcome(failedNew: 40, secondsWithoutService: 1.25).isBetter(than: Self.baseline))
+  }
+
+  @Test("The page, the chart, and the README's totals follow from the committed results")
+  func rawResults() throws {
+    let results = try Results(file: "\(Repository.root)/\(BenchmarksPage.resultsPath)")
+    let report = try Report(results: results, accepted: .committed())
+    let isPageCurrent = try BenchmarksPage(report: report).inserted(into: committedPage()) == committedPage()
+    let chart = try String(contentsOfFile: "\(Repository.root)/\(BenchmarksPage.chartPath)", encoding: .utf8)
+    let isChartCurrent = Chart(report: report).svg == chart
+    #expect(isPageCurrent && isChartCurrent, "run Tests/Tools/compare/run --results \(BenchmarksPage.resultsPath)")
+    let totals =
+      "Of \(results.cases.count) cases, vipd is better in \(report.cases(.better).count), "
+      + "the same in \(report.cases(.same).count), and worse in \(report.cases(.worse).count)."
+    #expect(try String(contentsOfFile: "\(Repository.root)/README.md", encoding: .utf8).contains(totals))
+  }
+
   @Test("Two of three runs decide")
   func majority() {
     #expect(result(failed: [400, 40, 40]).verdict == .same)

@@ -71,7 +71,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
         "connections", \.settings.keepsConnections, .words(["keep": true, "ignore": false]), example: "keep",
         "`ignore` (default): only the addresses move. `keep`: open TCP connections continue on the old holder after a planned "
           + "move, and their clients get a reset after a failure. This is right for web proxies, and wrong for databases. It "
-          + "turns on the kernel's connection tracking."),
+          + "turns on the kernel's connection tracking. A stop of vipd keeps connections for only 15 s."),
       Key(
         "when_all_fail", \.settings.releasesWhenUnhealthy, .words(["keep": false, "release": true]), example: "keep",
         "If every node is unhealthy: `keep` (default) leaves the addresses on the best one, `release` removes them from every "

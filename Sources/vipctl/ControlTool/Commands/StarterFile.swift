@@ -78,7 +78,7 @@ struct StarterFile {
     return [
       "    # The next two lines need a network that does not filter source addresses. Most clouds filter them, and open",
       "    # connections then hang after a planned move instead of being reset, without a warning in `vipctl status`.",
-      "    connections: keep    # Open connections survive a planned move. vipd adds nftables rules for this.",
+      "    connections: keep    # Open connections survive a drain, but a stop only for 15 s. Adds nftables rules.",
       "    interval: 300ms    # A dead host is replaced within a second.",
     ]
   }

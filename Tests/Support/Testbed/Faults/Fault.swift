@@ -24,6 +24,7 @@ public enum Fault: String, CaseIterable, Sendable {
   case start
   case restart
   case stop
+  case drain
   case reload
   case rejectedReload = "rejected-reload"
   case nothing
@@ -52,9 +53,10 @@ public enum Fault: String, CaseIterable, Sendable {
     case .backendFailure: "something that the health check depends on fails, and the service works"
     case .backendStall: "something that the health check depends on hangs, and the service works"
     case .start: "the daemon starts for the first time; `holder` is the preferred node"
-    case .restart: "`systemctl restart` of the daemon"
-    case .stop: "`systemctl stop` of the daemon, and a start afterwards"
-    case .reload: "`systemctl reload` of the daemon, with an unchanged file"
+    case .restart: "the daemon gets the signal of `systemctl restart`, and is started again"
+    case .stop: "the daemon gets SIGTERM, as from `systemctl stop`, and is started afterwards"
+    case .drain: "`vipctl drain`, and `vipctl resume` afterwards. keepalived has no such command, and is stopped"
+    case .reload: "the daemon gets SIGHUP, with an unchanged file"
     case .rejectedReload: "a reload of a file with a typo; a second later, vipd's helper for checks is killed"
     case .nothing: "nothing at all"
     }

@@ -3,7 +3,7 @@ import Glibc
 import HostTools
 import NetworkTypes
 
-/// Causes a fault on one node of a cluster, and repairs it. It does the same whichever daemon runs there.
+/// Causes a fault on one node of a cluster, and repairs it. Only `drain` depends on the daemon that runs there.
 public struct FaultInjector: Sendable {
   private static let helpers = "vipd-(launcher|checks|root)"
 
@@ -69,7 +69,8 @@ public struct FaultInjector: Sendable {
     case .restart:
       try cluster.daemon(node).send(program.restartSignal)
       try await cluster.startAgain(node)
-    case .stop: try cluster.daemon(node).terminate()
+    case .drain where program.name == "vipd": try host.require(Programs.beside("vipctl"), ["drain"])
+    case .stop, .drain: try cluster.daemon(node).terminate()
     case .reload: try cluster.daemon(node).send(SIGHUP)
     case .rejectedReload:
       try host.perform("echo 'typo: true' >>\(program.filePath)")
@@ -103,7 +104,8 @@ public struct FaultInjector: Sendable {
     case .portDropsIP: try testbed.wire.require("nft", ["delete table bridge drop_\(node)"])
     case .ipv6Loss: try changeOwnIPv6Addresses("add")
     case .firewall, .firewallVRRP: try host.require("nft", ["delete table inet firewall"])
-    case .daemonKill, .stop: try await cluster.startAgain(node)
+    case .drain where program.name == "vipd": try host.require(Programs.beside("vipctl"), ["resume"])
+    case .daemonKill, .stop, .drain: try await cluster.startAgain(node)
     case .daemonStall, .helperStall, .serviceStall, .userlandStall: try host.signal(SIGCONT, to: ".*")
     case .serviceCrash, .unitFailure: try service.repair()
     case .backendFailure, .backendStall: try service.setBackend(.working)

@@ -14,6 +14,17 @@ struct Case: Hashable, Sendable {
   /// Where clients connect to. A loss of IPv6 is a fault only if it takes IPv4 with it.
   var clientAddresses: [String] { fault == .ipv6Loss ? [setup.serviceAddresses[0]] : setup.serviceAddresses }
 
+  /// How long clients are watched after the last step of the fault. A first failback waits for 10 s.
+  var aftermath: Duration {
+    switch (fault, length) {
+    // A stopped vipd keeps connections for 15 s.
+    case (.stop, .forGood), (.drain, .forGood): .seconds(25)
+    // Both of keepalived's nodes stay master, and each announces the address again after 60 s.
+    case (.portDropsIP, .forGood) where setup.features.isEmpty: .seconds(75)
+    default: .seconds(15)
+    }
+  }
+
   /// Why this case cannot be played; nil if it can.
   private var contradiction: String? {
     if let contradiction = setup.contradiction { return contradiction }
@@ -21,6 +32,7 @@ struct Case: Hashable, Sendable {
     guard fault.lengths.contains(length) else {
       return "the length of \(fault.rawValue) is \(fault.lengths.map(\.rawValue).joined(separator: " or "))"
     }
+    if fault == .drain, place == .all { return "a drain needs a node that is not drained" }
     if length == .drill, place != .holder { return "a drill follows the holder" }
     return nil
   }

@@ -56,6 +56,7 @@ extension Case {
 
     port-drops-ip/holder/for-good/plain
     port-drops-ip/holder/for-good/three+demotion
+    port-drops-ip/holder/for-good/three+web-proxy+demotion
     port-drops-ip/standby/5s/plain
     port-drops-ip/standby/for-good/plain
 
@@ -122,6 +123,9 @@ extension Case {
     stop/holder/for-good/three+script+nat+web-proxy
     stop/holder/5s/unit
     stop/holder/5s/dual-stack+keepalived-second
+
+    drain/holder/for-good/plain
+    drain/holder/for-good/three+script+nat+web-proxy
 
     reload/all/repeated/script+dual-stack+gateway
     rejected-reload/holder/moment/script

@@ -52,6 +52,7 @@ extension Fault {
     switch self {
     case .start, .rejectedReload: [.moment]
     case .restart, .reload, .helperKill: [.moment, .repeated]
+    case .drain: [.fiveSeconds, .forGood]
     case .nothing: [.forGood]
     default: Length.allCases
     }

@@ -104,5 +104,7 @@ enum Contender: String, Sendable {
 enum Tuning: String, Sendable, Codable {
   /// With vipd's interval and tolerance, and with the options that repair its known weaknesses.
   case expert
+  /// For reloads. Where keepalived cannot set its real-time limit again after one, the kernel kills it.
+  case expertWithoutRealTime
   case defaults
 }

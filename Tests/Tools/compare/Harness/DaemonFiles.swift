@@ -58,9 +58,11 @@ extension Setup {
   func keepalivedFile(for node: String, _ tuning: Tuning, isWeighted: Bool) -> String {
     var file = KeepalivedFile(families.map(keepalivedInstance))
     file.isSyncGroup = has(.dualStack)
-    if tuning == .expert {
+    if tuning != .defaults {
       // After a split brain, the winner learns of the loser, and announces the address again.
       file.globals = ["vrrp_higher_prio_send_advert true", "vrrp_garp_master_refresh 60"]
+      // vipd's VRRP thread has real-time priority too.
+      if tuning == .expert { file.globals += ["vrrp_rt_priority 10", "vrrp_rlimit_rttime 1000000"] }
       for index in file.instances.indices { tune(&file.instances[index], isWeighted: isWeighted) }
     }
     return file.text(for: node, among: layout.nodes.filter { nodes.contains($0.name) })

@@ -4,9 +4,6 @@ import Testbed
 
 /// Injects the fault of a case on the nodes and at the times that the case names.
 struct FaultPlayer: Sendable {
-  /// How long clients are watched after the last step of the fault. It includes a failback that waits for 10 s.
-  private static let aftermath = Duration.seconds(15)
-
   /// Each daemon gets the same number of hits, however long its failovers take. It is even, so that a pair ends
   /// on its preferred node, and no failback follows.
   private static let drillHits = 6
@@ -41,7 +38,7 @@ struct FaultPlayer: Sendable {
   }
 
   private func playPeriods(with injector: FaultInjector, from begin: Instant) async throws {
-    let end = begin + (subject.length.periods.last?.end ?? .zero) + Self.aftermath
+    let end = begin + (subject.length.periods.last?.end ?? .zero) + subject.aftermath
     for period in subject.length.periods {
       try await Task.sleep(until: begin + period.begin)
       try await injector.cause()
@@ -62,7 +59,7 @@ struct FaultPlayer: Sendable {
       nextHit = begin + .seconds(1) * count / Self.drillHits
       while nextHit < .now() + Self.drillPause { nextHit = nextHit + .seconds(1) }
     }
-    try await Task.sleep(for: Self.aftermath)
+    try await Task.sleep(for: subject.aftermath)
   }
 
   /// Keeps the fault up until another node has the address.

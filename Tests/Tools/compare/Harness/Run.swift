@@ -22,7 +22,9 @@ struct Run: Sendable {
   /// - Throws: `TestbedError` if the cluster does not serve its clients before the fault, or if the fault cannot be
   ///   caused.
   func play(saveLog: @Sendable (String) -> Void = { _ in }) async throws -> Outcome {
-    try await withTaskExecutorPreference(OwnThreadExecutor()) {
+    let isReload = [.reload, .rejectedReload].contains(subject.fault)
+    let tuning = isReload && tuning == .expert ? .expertWithoutRealTime : tuning
+    return try await withTaskExecutorPreference(OwnThreadExecutor()) {
       try await Testbed.with(subject.setup.layout) { testbed in
         let harness = try await Harness(subject.setup, for: contender, tuning, in: testbed)
         defer { saveLog(harness.cluster.logs()) }
@@ -58,8 +60,9 @@ struct Run: Sendable {
 
   /// A daemon that has crashed makes no failback, and must not look good because of that.
   private func requireDaemons(on harness: Harness) throws {
-    let isEndIntended = subject.fault.endsDaemon && subject.length == .forGood
     for node in subject.setup.nodes where !harness.cluster.isRunning(node) {
+      let isStoppedForDrain = subject.fault == .drain && harness.cluster.program(on: node).name != "vipd"
+      let isEndIntended = (subject.fault.endsDaemon || isStoppedForDrain) && subject.length == .forGood
       if isEndIntended, subject.place.includes(node) { continue }
       throw TestbedError("\(contender), \(node)", cause: "the daemon has exited by itself", remedy: "see its log")
     }

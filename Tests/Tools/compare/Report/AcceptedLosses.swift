@@ -2,7 +2,7 @@ import FoundationEssentials
 import Glibc
 import Repository
 
-/// The cases in which vipd is worse than keepalived on purpose. `accepted-losses.txt` lists them, and explains its
+/// The cases in which vipd is worse than keepalived, as we know. `accepted-losses.txt` lists them, and explains its
 /// format.
 struct AcceptedLosses: Sendable {
   static let path = "Tests/Tools/compare/accepted-losses.txt"

@@ -1,11 +1,13 @@
 import FoundationEssentials
 import Repository
 import Testbed
+import TextOutput
 
-/// Writes the fixed set's results into Benchmarks.md, between marks, and the chart beside the other pictures.
+/// Writes the fixed set's results into Benchmarks.md, between marks, and saves the chart and the raw results.
 struct BenchmarksPage {
   static let path = "Packaging/Documentation/reference/Benchmarks.md"
-  private static let chartPath = "Packaging/Documentation/pictures/comparison.svg"
+  static let resultsPath = "Tests/Tools/compare/results.json"
+  static let chartPath = "Packaging/Documentation/pictures/comparison.svg"
   private static let summaryMark = "<!-- Tests/Tools/compare/run writes the summary from here -->"
   private static let tablesMark = "<!-- Tests/Tools/compare/run writes the tables from here -->"
   private static let endMark = "<!-- to here -->"
@@ -15,6 +17,7 @@ struct BenchmarksPage {
   func write() throws {
     let path = "\(Repository.root)/\(Self.path)"
     try Files.write(inserted(into: String(contentsOfFile: path, encoding: .utf8)), to: path)
+    try Files.write(JSON.document(report.results), to: "\(Repository.root)/\(Self.resultsPath)")
     try Files.write(Chart(report: report).svg, to: "\(Repository.root)/\(Self.chartPath)")
   }
 
@@ -35,7 +38,7 @@ struct BenchmarksPage {
     var paragraphs = [
       report.findings,
       "### Where vipd is unexpectedly worse", table(of: report.unlistedLosses),
-      "### Where vipd is worse by design",
+      "### Where vipd is worse, and we accept it",
     ]
     for entry in report.accepted.entries {
       let losses = report.acceptedLosses.filter { entry.matches($0.name) }

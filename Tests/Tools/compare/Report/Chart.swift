@@ -40,8 +40,9 @@ struct Chart {
       elements.append(text(section.title, x: Self.margin, y: y, attributes: #"class="ink" font-weight="bold""#))
       elements += panels.map { text($0.title, x: $0.x, y: y, attributes: #"class="quiet""#) }
       y += Self.rowHeight
-      for (label, result) in section.rows(in: report) {
-        elements += row(result, label: label, y: y)
+      let rows = section.rows(in: report)
+      for (label, result) in rows {
+        elements += row(result, label: label, among: rows.map(\.result), y: y)
         y += Self.rowHeight
       }
       y += Self.margin
@@ -57,7 +58,7 @@ struct Chart {
   }
 
   private var legend: [String] {
-    var elements = [text("What clients lose. Shorter bars are better.", x: Self.margin, y: Self.margin)]
+    var elements = [text("What clients lose. Each section has its own scale.", x: Self.margin, y: Self.margin)]
     for (index, daemon) in series.enumerated() {
       let x = panels[0].x + 80 * Double(index)
       elements.append(bar(x: x, y: Self.margin, length: Self.barHeight, style: daemon.style))
@@ -66,12 +67,11 @@ struct Chart {
     return elements
   }
 
-  private func row(_ result: CaseResult, label: String, y: Double) -> [String] {
+  private func row(_ result: CaseResult, label: String, among shown: [CaseResult], y: Double) -> [String] {
     var elements = [
       #"<path class="rule" d="M\#(Self.margin) \#(y - 3) H\#(Self.width - Self.margin)"/>"#,
       text(label, x: Self.margin, y: y + Self.barHeight / 2),
     ]
-    let shown = Highlights.all.flatMap { $0.rows(in: report) }.map(\.result)
     for panel in panels {
       let maximum = shown.flatMap(panel.values).reduce(1, max)
       for (index, value) in panel.values(result).enumerated() {

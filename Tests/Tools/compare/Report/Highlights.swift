@@ -9,8 +9,9 @@ struct Highlights {
       title: "Maintenance",
       cases: [
         "restart/holder/moment/plain": "You restart the daemon on the holder",
-        "stop/holder/for-good/plain": "You move the address",
-        "stop/holder/for-good/three+script+nat+web-proxy": "You move the address, with connections: keep",
+        "drain/holder/for-good/plain": "You drain vipd, or stop keepalived",
+        "drain/holder/for-good/three+script+nat+web-proxy": "The same, with connections: keep, at 300 ms",
+        "stop/holder/for-good/three+script+nat+web-proxy": "You stop either, with connections: keep, at 300 ms",
       ]),
     Highlights(
       title: "The holder fails",
@@ -18,12 +19,12 @@ struct Highlights {
         "host-crash/holder/for-good/plain": "It loses power",
         "link-down/holder/for-good/plain": "Its cable is pulled",
         "link-down/holder/moment/plain": "Its link is down for 0.3 s",
-        "host-pause/holder/2s/plain": "Its virtual machine is paused for 2 s",
+        "host-pause/holder/2s/plain": "It is frozen for 2 s, like a paused VM",
         "service-crash/holder/for-good/script": "Its service crashes",
         "service-stall/holder/for-good/script": "Its service hangs",
       ]),
     Highlights(
-      title: "A switch drops only IP packets",
+      title: "A switch drops only IP packets (first 75 s)",
       cases: [
         "port-drops-ip/holder/for-good/plain": "On the holder's port",
         "port-drops-ip/standby/for-good/plain": "On the standby's port",
@@ -33,7 +34,7 @@ struct Highlights {
       cases: [
         "firewall-vrrp/standby/for-good/plain": "A standby's firewall blocks VRRP",
         "backend-failure/all/2s/three+script": "The health check fails on all nodes for 2 s",
-        "daemon-kill/all/for-good/plain": "The daemon is killed on all nodes, and stays down",
+        "daemon-kill/all/for-good/plain": "All daemons are killed, without systemd (first 15 s)",
       ]),
   ]
 

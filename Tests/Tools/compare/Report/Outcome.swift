@@ -29,14 +29,20 @@ struct Outcome: Sendable, Codable {
 
   /// Whether this has cost more than half a second's worth of clients beyond `other`, in connections or in time.
   /// A gain in one does not make up for a loss in the other.
-  func isWorse(than other: Outcome) -> Bool {
-    let tolerance = 10
+  func isWorse(than other: Outcome) -> Bool { extraCost(over: other) > 10 }
+
+  /// Whether `other` has cost more than a second's worth of clients beyond this. Checks run once a second, so a
+  /// narrower win can be chance.
+  func isBetter(than other: Outcome) -> Bool { other.extraCost(over: self) > 20 }
+
+  /// The largest difference in any measure, in connections.
+  private func extraCost(over other: Outcome) -> Int {
     let extraTime = secondsWithoutService - other.secondsWithoutService
     let extraUnserved = Int((extraTime / ClientRecord.visitInterval.inSeconds).rounded())
     let extraFailed = failed - other.failed
     // A connection that hangs is no loss beside one that fails.
     let extraDisturbed = extraFailed + delayed - other.delayed
-    return max(extraFailed, extraDisturbed, extraUnserved) > tolerance
+    return max(extraFailed, extraDisturbed, extraUnserved)
   }
 }
 
@@ -113,7 +119,7 @@ struct CaseResult: Sendable, Decodable {
     let wins = reliable.count { round in
       // A failback that vipd has only postponed will cost connections too.
       let hasUncountedMove = round.vipd.isFailbackPending && !round[rival].isFailbackPending
-      return !hasUncountedMove && round[rival].isWorse(than: round.vipd)
+      return !hasUncountedMove && round.vipd.isBetter(than: round[rival])
     }
     if losses >= 2 { return .worse }
     guard errors.isEmpty, reliable.count - losses >= 2 else { return .unknown }
