@@ -30,8 +30,9 @@ final class Verifications {
       let isInFile = router.service == nil
       let job: Job =
         isInFile ? .verify(digest: digest) : .verifyLabel(verification.check.label, address: verification.addresses[0])
-      helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { [results, target = verification.targetDigest] in
-        results.record($0, target: target, for: name)
+      let target = verification.targetDigest
+      helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { [results] result in
+        results.record(result, target: target, for: name)
       }
       guard !verification.candidates.isEmpty else { continue }
       // A helper of vipd 0.6 refuses this job, and the result then stays unknown.

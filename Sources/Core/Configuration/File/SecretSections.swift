@@ -8,11 +8,14 @@ struct SecretSections {
   private static let ellipsis = "'…'"
   private static let endOfFile = SourcePosition(line: .max, column: .max)
   private static let sectionKeys = ["alerts", "notify"]
-  private static let ownWords = Set(
-    [
-      sectionKeys, ClusterConfiguration.Program.keys.keys.map(\.name), Request.keys.keys.map(\.name),
-      Request.Secret.keys.keys.map(\.name), ["active", "backup", "fault", "stop", "true", "false", "root: true"],
-    ].joined().map(\.quoted))
+  private static let ownWords: Set<String> = {
+    let program = ClusterConfiguration.Program.keys
+    let request = Request.keys
+    let secret = Request.Secret.keys
+    let names = [sectionKeys, program.keys.map(\.name), request.keys.map(\.name), secret.keys.map(\.name)]
+    let values = ["active", "backup", "fault", "stop", "true", "false", "root: true"]
+    return Set((names + [values]).joined().map(\.quoted))
+  }()
 
   private var ranges: [Range<SourcePosition>] = []
   /// The keys and values that an error at each position may quote.

@@ -109,7 +109,9 @@ struct AddressLocator {
     guard !warnings.isEmpty else { return HandoverRisks() }
     // Do not recommend a node whose port is closed now, even if its minute is not over.
     let closedNow = cluster.closedStandbys(in: election).map(\.node)
-    let good = members.filter { $0.isHealthyStandby && warnings[$0.node] == nil && !closedNow.contains($0.node) }
+    let good = members.filter { member in
+      member.isHealthyStandby && warnings[member.node] == nil && !closedNow.contains(member.node)
+    }
     return HandoverRisks(warnings: warnings, alternatives: good.map(\.node))
   }
 

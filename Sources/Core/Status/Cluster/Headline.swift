@@ -37,7 +37,8 @@ struct Headline {
       // These problems do not change the order of succession, so a ready standby may follow that successor.
       let hasRiskySuccessor = summary.problems.contains { problem in
         guard let next = address.next else { return false }
-        return problem.kind == .noIPContact || (problem.kind == .closedPort && problem.node == next)
+        let isSuccessorClosed = problem.kind == .closedPort && problem.node == next
+        return isSuccessorClosed || problem.kind == .noIPContact
       }
       let mayHaveStandby = address.isReady || address.successor.isUnknown || hasRiskySuccessor
       return !address.holders.isEmpty && !mayHaveStandby

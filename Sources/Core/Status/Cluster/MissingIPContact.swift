@@ -44,7 +44,8 @@ struct MissingIPContact {
   /// Whether `other` only repeats one of these links from its other end, because both nodes hold addresses.
   func covers(_ other: MissingIPContact) -> Bool {
     let isSameLink = other.standbys == [holder] && standbys.contains(other.holder)
-    return isSameLink && (standbys.count > 1 || holder < other.holder)
+    let takesPrecedence = standbys.count > 1 || holder < other.holder
+    return isSameLink && takesPrecedence
   }
 
   var problem: Problem {

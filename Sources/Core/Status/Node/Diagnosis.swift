@@ -177,8 +177,8 @@ public struct Diagnosis {
       guard let member = members.first(where: { [link.from, link.to].contains($0.node) }) else { return nil }
       let arriving = link.to == member.node ? member.paths.outgoing : Set(member.transports(at: now))
       guard arriving == [.ethernet] else { return nil }
-      let reachesThirdNode = members.contains {
-        $0.paths.outgoing.contains(.udp) && $0.transports(at: now).contains(.udp)
+      let reachesThirdNode = members.contains { other in
+        other.paths.outgoing.contains(.udp) && other.transports(at: now).contains(.udp)
       }
       var problem = Problem(
         reachesThirdNode ? .isolatedPeer : .noIPContact, subject: link.to,

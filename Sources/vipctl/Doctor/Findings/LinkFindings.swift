@@ -19,8 +19,9 @@ struct LinkFindings: Sendable {
     let outgoingBlock = status.health.problems.first { $0.kind == .firewall }
     // So does the status's finding that this host's IP packets are dropped.
     let isCutOff = (status.summary?.problems ?? []).contains { $0.kind == .noIPContact && $0.fix.host == status.node }
+    let cannotSend = outgoingBlock != nil || isCutOff
     let otherLosses = links.filter { link in
-      let isExplained = (outgoingBlock != nil || isCutOff) && link.from == status.node
+      let isExplained = cannotSend && link.from == status.node
       return !isExplained && !isDroppedHere(link)
     }
     var findings = combinedFindings(for: otherLosses)

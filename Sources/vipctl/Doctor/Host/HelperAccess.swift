@@ -22,7 +22,8 @@ public struct HelperAccess {
 
   /// An error if the packaged units are in use, and a helper that has a job cannot read the file.
   public func unreadableFile() async -> Problem? {
-    let users = helpers.subtracting([.root]).map(\.name).filter { canRead(path, as: $0) == false }.sorted()
+    let unprivileged = helpers.subtracting([.root]).map(\.name)
+    let users = unprivileged.filter { user in canRead(path, as: user) == false }.sorted()
     guard !users.isEmpty, await usesPackagedUnits() else { return nil }
     return problem("\(users.inWords) cannot read it")
   }
