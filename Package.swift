@@ -118,7 +118,7 @@ let package = Package(
     // MARK: Host: what touches the machine
     module("Sources/Host/ConfigurationFiles", ["Configuration", systemPackage] + support),
     module("Sources/Host/Watches", ["Configuration", "CLinux", systemPackage] + support),
-    module("Sources/Host/Docker", ["Watches", "HTTPClient", "Configuration", "ProblemTypes"] + support),
+    module("Sources/Host/Docker", ["Watches", "HTTPClient", "Configuration"] + support),
     module(
       "Sources/Host/HealthChecks",
       ["Docker", "Watches", "Configuration", "HTTPClient", "CLinux", subprocess, systemPackage] + support),
@@ -145,7 +145,7 @@ let package = Package(
     module(
       "Sources/vipctl/ControlTool",
       [
-        "ControlAPI", "Status", "Convert", "Configuration", "Doctor", "Docker", "Peers", "ConfigurationFiles",
+        "ControlAPI", "Status", "Convert", "Configuration", "Doctor", "Peers", "ConfigurationFiles",
         "HealthChecks", "ProblemTypes", "RouterTypes", "VRRP", "HTTPClient", "CLinux", argumentParser, systemPackage,
       ] + support),
     pureModule(
@@ -275,7 +275,7 @@ let firstTier: [Target] = [
     "HealthChecksTests",
     ["HealthChecks", "Hooks", "HTTPClient", "Configuration", "Docker", "Watches", "CLinux", "CLibssl"] + support + nio
   ),
-  tests("DockerTests", ["Docker", "Configuration", "HTTPClient", "ProblemTypes"] + support),
+  tests("DockerTests", ["Docker"]),
   tests("LinuxNetworkTests", ["LinuxNetwork", "NetworkTypes", "CLinux", "CLibcap"]),
   tests(
     "DaemonTests",

@@ -1,4 +1,5 @@
-# Pi-hole on two Docker hosts, with one virtual address. Both hosts get this file and the same key:
+# Pi-hole on two Docker hosts, with one virtual address. Both hosts get this file, the cluster file dns-pair.yaml as
+# config/vipd.yaml, and the same key:
 #
 #   (umask 077; openssl rand -hex 32 >vipd-key)
 
@@ -6,18 +7,19 @@ services:
   vipd:
     image: vipd
     pull_policy: never                               # the image is local, so `docker compose pull` must skip it
-    # The hosts' own addresses, and an unused address on their network.
-    command: [--nodes, "192.168.20.31,192.168.20.32", --labels, 192.168.20.53/24]
     network_mode: host
     pid: host                                        # lets vipd see whether dockerd and the containers are running
     cap_add: [NET_ADMIN]
     secrets: [vipd-key]
-    volumes: ["/var/run/docker.sock:/var/run/docker.sock", "vipd:/var/lib/vipd"]
+    volumes:
+      - ./config:/etc/vipd:ro                        # a directory, so that vipd sees a file that an editor has replaced
+      - /var/run/docker.sock:/var/run/docker.sock
+      - vipd:/var/lib/vipd
     restart: unless-stopped
 
   dns:
     image: pihole/pihole
-    labels: {vipd.address: 192.168.20.53}
+    container_name: pihole                           # the cluster file checks the container with this name
     ports: ["53:53/udp", "53:53/tcp", "80:80"]
     environment: {FTLCONF_dns_listeningMode: all}    # Pi-hole needs this on Docker's bridge
     healthcheck: {interval: 2s, timeout: 2s, retries: 2, start_period: 60s}    # the image's check, with short timers

@@ -1,9 +1,9 @@
 # vipd as a Docker Swarm service, with your own cluster file:
 #
 #   openssl rand -hex 32 | docker secret create vipd-key -
-#   docker stack deploy --compose-file vipd-stack.yaml vipd
+#   docker stack deploy --resolve-image never --compose-file vipd-stack.yaml vipd
 #
-# Save the cluster file as vipd.yaml in the same directory, and use `nodes: swarm` in it.
+# Save the cluster file as vipd.yaml in the same directory. swarm.yaml is an example.
 
 version: "3.8"
 services:

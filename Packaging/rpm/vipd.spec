@@ -34,21 +34,16 @@ done
 exit 0
 
 %post
-# `vipctl reload --dry-run` asks the running vipd, and version 0.6 does not notice that it has lost access to its key.
-can_read_key() {
-  [ -e /etc/vipd/key ] || return 0
-  [ ! -e /run/credentials/vipd.service/vipd-key ] || return 0
-  [ "$(systemctl show --value --property User vipd.service)" = vipd ] || return 0
-  setpriv --reuid vipd --regid vipd --init-groups test -r /etc/vipd/key && return 0
-  echo "vipd: the user vipd cannot read the cluster key (chown vipd /etc/vipd/key && chmod 600 /etc/vipd/key)" >&2
-  return 1
-}
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || :
 if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
   # A restart moves no address. The old version keeps running if the new one rejects the cluster file, or if
   # vipd or a helper cannot use the file or a key, or if there is an edit that nobody has reloaded.
-  if vipctl check --helpers >/dev/null && can_read_key && vipctl reload --dry-run >/dev/null; then
+  if [ -f /etc/vipd/vipd.yaml ] && ! vipctl check >/dev/null 2>&1; then
+    # The errors quote the file, which may contain secrets, so they stay out of the package manager's log.
+    echo "vipd: the old version is still running, because the new one rejects /etc/vipd/vipd.yaml (vipctl check shows why)" >&2
+    echo "vipd: correct the file now, because a restarted helper or a reboot would fail (then vipctl reload && systemctl restart vipd)" >&2
+  elif vipctl check --helpers >/dev/null && vipctl reload --dry-run >/dev/null; then
     systemctl restart vipd.service || :
   else
     echo "vipd: the old version is still running (restore any missing or unreadable file, follow vipctl doctor, then systemctl restart vipd)" >&2

@@ -14,7 +14,7 @@ final class NodeContext {
   let reporter: Reporter
   let store: StateStore
 
-  /// The cluster file that is in effect, with the virtual routers of labels.
+  /// The cluster file that is in effect.
   private(set) var cluster: ClusterConfiguration
   /// When ``cluster`` was last replaced.
   private(set) var configuredAt = Instant.now()
@@ -42,7 +42,7 @@ final class NodeContext {
   func use(_ cluster: ClusterConfiguration) {
     self.cluster = cluster
     configuredAt = .now()
-    driver.configure(permanentMembers: cluster.permanentMembers, isSigning: cluster.signing != nil)
+    driver.isSigning = cluster.signing != nil
   }
 
   func beginStopping() {

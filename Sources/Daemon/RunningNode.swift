@@ -56,23 +56,21 @@ actor RunningNode {
   private let setup: Setup
   let context: NodeContext
   let trackers: TrackerSupervisor
-  private let labels: LabelSupervisor
   private let hooks: HookSupervisor
   private let alerts: Alerts
   private let drains: DrainKeeper
   private let reloader: Reloader
   private var watchdog: Watchdog?
   private var clockSteps = ClockSteps()
-  /// The reloads that became due during another one.
-  private var pendingReloads: Set<Reloader.Cause> = []
+  /// Whether a SIGHUP has arrived during a reload.
+  private var isReloadPending = false
   /// Nil until the loop is about to end.
   private(set) var ending: Ending?
 
   /// - Parameter host: the VRRP thread and the address thread share it from now on.
   init(_ setup: Setup, loop: EpollLoop, host: any HostNetwork) throws {
     let store = StateStore(setup.storage, logger: setup.logger)
-    let restored = try store.state.labels?.table(for: setup.configuration.cluster, on: host.interfaces())
-    let cluster = restored?.cluster ?? setup.configuration.cluster
+    let cluster = setup.configuration.cluster
     let node = Node(
       name: setup.node.rawValue, configurations: cluster.virtualRouters(for: setup.node),
       keys: setup.configuration.key.keys, persistedState: store.state.members ?? PersistedState(),
@@ -93,12 +91,11 @@ actor RunningNode {
     context = NodeContext(
       name: setup.node, cluster: cluster, driver: driver, reporter: reporter, store: store, connect: setup.connect)
     trackers = TrackerSupervisor(context, verifications: Verifications(reportingTo: verifications))
-    labels = LabelSupervisor(context, trackers: trackers, refusals: restored?.problems ?? [])
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
     alerts = Alerts(events: events, logger: setup.logger)
     drains = DrainKeeper(context)
     reloader = Reloader(
-      context, source: setup.source, loaded: setup.configuration, trackers: trackers, labels: labels, hooks: hooks,
+      context, source: setup.source, loaded: setup.configuration, trackers: trackers, hooks: hooks,
       alerts: alerts, allowsRoot: setup.allowsRoot)
   }
 
@@ -121,14 +118,12 @@ actor RunningNode {
       stallEnded: { length in self.alerts.recordStall(of: length) },
       secondPassed: { now in self.secondPassed(at: now) },
       advertisementsArrived: { self.detectClockStep() },
-      interfacesChanged: { self.labels.retryRefusedAddresses() },
       nodeHasStopped: { self.endIfHooksHaveRun() })
     let interfaces = try driver.start(delegate: delegate)
     watchdog?.feedIfDue(at: .now())
     driver.batch {
       drains.restore(at: .now())
       trackers.applyConfiguration()
-      labels.updateWatch()
       driver.submit(.start(interfaces))
       hooks.start()
       alerts.apply(context.cluster, on: context.name, helper: context.helper)
@@ -197,26 +192,27 @@ actor RunningNode {
 
   // MARK: Reloads
 
-  /// Reloads on SIGHUP, or when the Swarm's managers change. If a reload is in progress, another one follows it.
-  func requestReload(for cause: Reloader.Cause = .request) async {
+  /// Reloads on SIGHUP. If a reload is in progress, another one follows it.
+  func requestReload() async {
     guard !reloader.isReloading else {
-      pendingReloads.insert(cause)
+      isReloadPending = true
       return
     }
     // A rejection is in the log and in the status.
-    _ = try? await reload(for: cause)
+    _ = try? await reload()
   }
 
-  private func reload(for cause: Reloader.Cause) async throws(ControlFailure) -> String {
+  private func reload() async throws(ControlFailure) -> String {
     defer { startPendingReload() }
-    return try await reloader.reload(for: cause)
+    return try await reloader.reload()
   }
 
   func checkForEdits() async { await reloader.checkForEdits() }
 
   private func startPendingReload() {
-    guard let cause = pendingReloads.popFirst() else { return }
-    Task(executorPreference: loop) { await self.requestReload(for: cause) }
+    guard isReloadPending else { return }
+    isReloadPending = false
+    Task(executorPreference: loop) { await self.requestReload() }
   }
 
   // MARK: What the driver delegates
@@ -307,7 +303,7 @@ extension RunningNode: ControlSource {
   {
     let drainCommands = DrainCommands(context: context, drains: drains, connections: setup.connections, risks: risks)
     switch command {
-    case .reload: return try await reload(for: .request)
+    case .reload: return try await reload()
     case .compareFiles: return try await reloader.compareFiles()
     case .drain(let request): return try await drainCommands.drain(request)
     case .resume: return try await drainCommands.resume()
@@ -364,6 +360,6 @@ extension RunningNode: ControlSource {
   private func makeStatusInputs() -> StatusInputs {
     StatusInputs(
       isStopped: ending == .stop, setup: setup, context: context, clockSteps: clockSteps, trackers: trackers,
-      hooks: hooks, alerts: alerts, services: labels.status, reloader: reloader)
+      hooks: hooks, alerts: alerts, reloader: reloader)
   }
 }

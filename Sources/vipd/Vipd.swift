@@ -29,32 +29,6 @@ struct Vipd: ParsableCommand {
       """,
     version: "vipd \(vipdVersion)")
 
-  @Option(
-    name: .customLong("labels"),
-    help: ArgumentHelp(
-      "Instead of a file: the address, or the range, that Docker's services and containers can get with the label "
-        + "vipd.address, such as 192.168.20.39/24 or 192.168.20.50-192.168.20.99/24. Can be repeated.",
-      valueName: "range"))
-  var addressRanges: [String] = []
-
-  @Option(
-    help: ArgumentHelp(
-      "With --labels: the hosts' own addresses, separated by commas, the same on each host (default: the managers of the Swarm).",
-      valueName: "addresses"))
-  var nodes: String?
-
-  @Option(
-    help: ArgumentHelp(
-      "With --labels: the time between two advertisements (default: 1s). Use a shorter one only if connections are kept.",
-      valueName: "time"))
-  var interval: String?
-
-  @Option(
-    help: ArgumentHelp(
-      "With --labels: where the live page and the metrics are served (default: 127.0.0.1:9112).",
-      valueName: "address:port"))
-  var listen: String?
-
   @Option(name: [.short, .long], help: "The cluster file, the same on every node.")
   var config = ClusterFile.standardPath
 
@@ -74,45 +48,21 @@ struct Vipd: ParsableCommand {
   @Option(help: .private)
   var helper: HelperKind?
 
-  /// Positional arguments, which are always an error. They are parsed only to tell the users of the former `vipd
-  /// ADDRESS SERVICE` what replaces it.
-  @Argument(help: .private)
-  var obsoleteArguments: [String] = []
-
-  /// The options that replace a cluster file; nil without --labels, when vipd reads a file.
-  private var arguments: DaemonArguments? {
-    DaemonArguments(ranges: addressRanges, nodes: nodes, interval: interval, listen: listen)
-  }
-
-  /// The cluster file, or what the arguments say instead.
-  private var source: ClusterSource {
-    guard let arguments else { return ClusterSource(file: config) }
-    return ClusterSource(name: arguments.description, text: arguments.fileText)
-  }
+  /// The values of the options with which vipd 0.8 ran without a file. They are parsed only to name the replacement.
+  @Option(
+    name: [.customLong("labels"), .customLong("nodes"), .customLong("interval"), .customLong("listen")], help: .private)
+  var withdrawnOptions: [String] = []
 
   func validate() throws {
-    guard obsoleteArguments.isEmpty else {
+    guard withdrawnOptions.isEmpty else {
       throw ValidationError(
-        "vipd takes only options (to give a Swarm service an address, start vipd with `--labels ADDRESS/LENGTH`, "
-          + "and add `vipd.address: ADDRESS` under the service's `labels` in your stack file)")
+        "--labels, --nodes, --interval, and --listen were withdrawn (write a cluster file, with a list of hosts under "
+          + "'nodes', the addresses and their 'interval' under 'virtual_routers', and 'listen' under 'control')")
     }
-    if let arguments {
-      try check(arguments)
-    } else if nodes != nil || interval != nil || listen != nil {
-      throw ValidationError(
-        "--nodes, --interval, and --listen need --labels (a cluster file has its own keys for them)")
-    }
-  }
-
-  /// Reports a mistake now, and not after vipd has waited for Docker.
-  private func check(_ arguments: DaemonArguments) throws {
-    let diagnostics = ClusterFile.parse(text: arguments.fileText, fileName: "").diagnostics
-    guard let error = diagnostics.first(where: { $0.severity == .error }) else { return }
-    let hint = error.hint.map { " (\($0))" } ?? ""
-    throw ValidationError(error.message + hint)
   }
 
   func run() throws {
+    let source = ClusterSource(file: config)
     if let helper { throw ExitCode(Helper.main(helper, source: source)) }
     let daemon = Daemon(source, node: node, control: control, logLevel: logLevel)
     throw ExitCode(daemon.run())

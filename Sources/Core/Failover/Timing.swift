@@ -110,11 +110,6 @@ public enum Timing {
   /// The minimum time after a holder's last probe reply before its addresses count as gone. It spans several probes, so
   /// that a few lost replies do not cause a takeover.
   static let minProbeSilence = Duration.milliseconds(120)
-  /// How long probes must go unanswered before an address that must be free is taken, unless ``vacancyProof`` applies.
-  static let freeAddressProof = Duration.milliseconds(500)
-  /// How long probes must go unanswered before an address that another host has used counts as free. It is long,
-  /// because that host may be asleep or slow.
-  static let vacancyProof = Duration.seconds(10)
 
   /// The lease of an address. If possible, it has ended before the peer with the highest priority takes over. At
   /// intervals up to a second that is not possible, and the peers wait: see `HolderProbe`.

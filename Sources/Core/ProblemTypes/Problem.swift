@@ -157,10 +157,6 @@ extension Problem.Kind {
   public static let unheardNode: Self = "unheard_node"
   /// The check for a database's primary passes on more than one node.
   public static let severalPrimaries: Self = "several_primaries"
-  /// A label that asks for an address is refused, or has no effect.
-  public static let label: Self = "label"
-  /// vipd runs only for labels, and no service has one.
-  public static let noLabel: Self = "no_label"
   public static let stoppedNode: Self = "stopped_node"
   /// Another node's vipd has restarted ten times within a minute, and last less than a minute ago.
   public static let crashLoop: Self = "crash_loop"

@@ -116,13 +116,7 @@ struct DrainCommands {
     let all = driver.node.configurations
     let unkept = all.filter { !$0.keepsConnections }
     let keepsNone = unkept.count == all.count
-    let concerned = unkept.filter { router in
-      let isWholeFileUnkept = keepsNone && router.service == nil
-      return isWholeFileUnkept || driver.node.routers.isActive(router.vrid)
-    }
-    if let service = concerned.compactMap(\.service).first {
-      return "the label \(LabeledService.connectionsLabel)=keep for the service \(service)"
-    }
+    let concerned = keepsNone ? unkept : unkept.filter { driver.node.routers.isActive($0.vrid) }
     return concerned.isEmpty ? nil : "`connections: keep` for \(concerned.names)"
   }
 

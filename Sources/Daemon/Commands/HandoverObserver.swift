@@ -58,6 +58,6 @@ struct HandoverObserver {
 }
 
 extension [VirtualRouterConfiguration] {
-  /// What an admin calls them, with commas in between: a label's service, or the name in the file.
-  var names: String { map { router in router.service ?? router.name }.uniqued.joined(separator: ", ") }
+  /// Their names, with commas in between.
+  var names: String { map(\.name).uniqued.joined(separator: ", ") }
 }

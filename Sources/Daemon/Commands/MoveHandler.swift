@@ -16,7 +16,7 @@ struct MoveHandler {
 
   /// Returns a message for the admin when the successor has the addresses.
   ///
-  /// - Parameter words: addresses, or names of virtual routers or services. Empty for all that the successor can hold.
+  /// - Parameter words: addresses, or names of virtual routers. Empty for all that the successor can hold.
   nonisolated(nonsending) func move(_ words: [String], to successor: String) async throws(ControlFailure) -> String {
     try context.requireRunning()
     let observer = HandoverObserver(driver: driver)
@@ -59,12 +59,12 @@ struct MoveHandler {
 
   private func mayHold(_ node: String, _ router: VirtualRouterConfiguration) -> Bool {
     let participants = [context.name.rawValue] + router.families.flatMap(\.peers).map(\.node)
-    return participants.contains(node) && !driver.checks.lacksContainer(node, in: router.vrid)
+    return participants.contains(node)
   }
 }
 
 extension VirtualRouterConfiguration {
   fileprivate func isCalled(_ word: String) -> Bool {
-    name == word || settings.service == word || addresses.contains { $0.ip == IPAddress(word) }
+    name == word || addresses.contains { $0.ip == IPAddress(word) }
   }
 }

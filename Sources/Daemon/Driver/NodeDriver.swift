@@ -38,7 +38,6 @@ final class NodeDriver {
     /// Called about once a second, while packets or timers wake the thread anyway.
     var secondPassed: (Instant) -> Void
     var advertisementsArrived: () -> Void
-    var interfacesChanged: () -> Void
     /// Called after each batch of events, once the node has left all elections.
     var nodeHasStopped: () -> Void
   }
@@ -66,7 +65,7 @@ final class NodeDriver {
   private var nodeDeadline: Instant?
   private var nextHousekeeping = Instant.now()
   /// Whether advertisements are signed. A signature has the time, so the node then needs the clock with each event.
-  private var isSigning = false
+  var isSigning = false
   /// Whether a call of ``batch(_:)`` is in progress.
   private var isInBatch = false
   /// The commands that wait for the next batch of events.
@@ -113,12 +112,6 @@ final class NodeDriver {
     worker.start(interfaces, report: callback { event in self.workerReported(event) })
     updateBootTime()
     return interfaces
-  }
-
-  /// Takes the settings of a cluster file that belong to no virtual router.
-  func configure(permanentMembers: [String: [IPAddress]], isSigning: Bool) {
-    node.permanentMembers = permanentMembers
-    self.isSigning = isSigning
   }
 
   /// Renews the leases just before ``end()``, so that the next vipd has as long as possible to start. This needs no
@@ -218,7 +211,6 @@ final class NodeDriver {
     handle(event)
     guard case .interfaces(let new) = event else { return }
     interfaces = new
-    delegate?.interfacesChanged()
   }
 
   private func timerFired() {

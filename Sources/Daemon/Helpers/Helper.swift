@@ -137,9 +137,6 @@ extension Helper {
     case .verify(let digest):
       let verifier = Verifier(try definitions.verification(digest))
       tasks[id] = Task { await verifier.run(report: report) }
-    case .verifyLabel(let label, let address):
-      let verifier = Verifier(try definitions.verification(label: label, of: address))
-      tasks[id] = Task { await verifier.run(report: report) }
     case .outageSurvey(let digest):
       let verifier = Verifier(try definitions.verification(digest))
       tasks[id] = Task { await verifier.runOutageSurveys { report(.outageSurvey($0)) } }
@@ -158,13 +155,9 @@ extension Helper {
       guard let message else { return }
       let call = AlertCall(alert, message: message, cluster: definitions.cluster)
       tasks[id] = Task { report(await call.perform().map(Job.Result.failed) ?? .delivered) }
-    case .swarm where kind == .docker:
-      tasks[id] = Task { await SwarmMembership.watch { report(.swarm($0)) } }
-    case .mesh where kind == .docker:
+    case .mesh:
+      guard kind == .docker else { throw ControlFailure("it does not query Docker") }
       tasks[id] = Task { await RoutingMesh.watch { report(.mesh($0)) } }
-    case .labels(let known, let nodes) where kind == .docker:
-      tasks[id] = Task { await LabelWatch(known: known, nodes: nodes).run { report(.labels($0)) } }
-    case .swarm, .mesh, .labels: throw ControlFailure("it does not query Docker")
     }
   }
 

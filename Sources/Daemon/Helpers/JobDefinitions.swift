@@ -2,11 +2,9 @@
 
 import Configuration
 import ControlAPI
-import Docker
 import Glibc
 import HealthChecks
 import HookScheduling
-import NetworkTypes
 
 /// The parts of the cluster file that jobs refer to. A look-up reads the file again if it finds nothing, and throws if
 /// it still finds nothing, or if the job is not for this kind of helper.
@@ -15,7 +13,6 @@ struct JobDefinitions {
   private let source: ClusterSource
   /// The cluster's name.
   private(set) var cluster = ""
-  private var labels: ClusterConfiguration.Labels?
   // The keys of these tables are the digests that jobs carry.
   private var trackers: [String: ClusterConfiguration.Tracker] = [:]
   private var verifications: [String: ClusterConfiguration.Verification] = [:]
@@ -29,7 +26,9 @@ struct JobDefinitions {
     try? read()
   }
 
-  var dockerSockets: [String] { trackers.values.compactMap(\.kind.engineSocket) + [SwarmMembership.socket] }
+  var dockerSockets: [String] {
+    trackers.values.compactMap(\.kind.engineSocket) + [ClusterConfiguration.DockerCheck.standardSocket]
+  }
 
   mutating func tracker(_ digest: String) throws(ControlFailure) -> ClusterConfiguration.Tracker {
     if trackers[digest] == nil { try read() }
@@ -41,15 +40,6 @@ struct JobDefinitions {
     if verifications[digest] == nil { try read() }
     guard let verification = verifications[digest], kind == .checks else { throw fileMismatch }
     return verification
-  }
-
-  mutating func verification(label: String, of address: IPAddress) throws(ControlFailure)
-    -> ClusterConfiguration.Verification
-  {
-    if labels?.contains(address) != true { try read() }
-    guard labels?.contains(address) == true, kind == .checks else { throw fileMismatch }
-    guard let check = ClusterConfiguration.OutsideCheck(label: label) else { throw fileMismatch }
-    return .init(check: check, addresses: [address])
   }
 
   mutating func alert(_ digest: String) throws(ControlFailure) -> ClusterConfiguration.Program {
@@ -73,13 +63,13 @@ struct JobDefinitions {
   }
 
   private var fileMismatch: ControlFailure {
-    ControlFailure("\(source.name): it differs from what vipd has read (vipctl reload)")
+    ControlFailure("\(source.path): it differs from what vipd has read (vipctl reload)")
   }
 
   private mutating func read() throws(ControlFailure) {
     if kind == .root {
       guard geteuid() == 0 else { throw ControlFailure("not root (start vipd as root, or with its systemd units)") }
-      if let problem = FileTrust().problem(with: source.name) { throw ControlFailure(problem) }
+      if let problem = FileTrust().problem(with: source.path) { throw ControlFailure(problem) }
     }
     let outcome: ClusterFile.Outcome
     do throws(LoadFailure) {
@@ -89,13 +79,11 @@ struct JobDefinitions {
     }
     guard let file = outcome.configuration else {
       // A helper that has seen a valid file keeps what it knows.
-      if trackers.isEmpty { trackers = Self.index(outcome.validTrackers + [.swarmOfLabels], by: \.digest) }
-      throw ControlFailure("\(source.name): it has errors (vipctl check)")
+      if trackers.isEmpty { trackers = Self.index(outcome.validTrackers, by: \.digest) }
+      throw ControlFailure("\(source.path): it has errors (vipctl check)")
     }
     cluster = file.name
-    labels = file.labels
-    let allTrackers = file.trackers + (labels == nil ? [] : [.swarmOfLabels])
-    trackers = Self.index(allTrackers, by: \.digest)
+    trackers = Self.index(file.trackers, by: \.digest)
     verifications = Self.index(file.virtualRouters.compactMap(file.verification(of:)), by: \.digest)
     virtualRouters = Self.index(file.virtualRouters, by: \.hookDigest)
     alerts = Self.index(file.alerts) { $0.alertDigest(inCluster: file.name) }

@@ -42,7 +42,7 @@ final class HelperLink: Sendable {
     /// The timeout, if a silent helper would hide a failure.
     var activeTimeout: Duration? {
       switch message.content {
-      case .tracker(_, wasUp: true, _), .verify, .verifyLabel: timeout
+      case .tracker(_, wasUp: true, _), .verify: timeout
       default: nil
       }
     }

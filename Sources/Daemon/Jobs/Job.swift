@@ -8,7 +8,6 @@
 // properties, and never changes one. `OtherVersionTests` has the messages that all versions must understand.
 
 import Configuration
-import Docker
 import HealthChecks
 import HookScheduling
 import NetworkTypes
@@ -28,9 +27,6 @@ enum Job: Codable, Sendable {
   case recheck(of: String)
   /// Connect to the addresses of a virtual router once a second.
   case verify(digest: String)
-  /// Connect to an address with the label `vipd.verify` once a second. The address must be one that the cluster file
-  /// sets aside for labels.
-  case verifyLabel(String, address: IPAddress)
   /// Connect to the port of `verify` on the other nodes' own addresses once a second.
   case outageSurvey(digest: String)
   /// Connect to the port of `verify` on the other nodes' own addresses every ten seconds.
@@ -40,17 +36,11 @@ enum Job: Codable, Sendable {
   /// Deliver a message to an entry of `alerts`, once. Without a message, the job only keeps the helper running, so that
   /// it still knows the entry after a faulty edit of the cluster file.
   case alert(digest: String, AlertMessage?)
-  /// Report the Swarm's managers every few seconds.
-  case swarm
   /// Report the services in the routing mesh every few seconds.
   case mesh
-  /// Report the services with labels, and this host's containers, whenever they change.
-  ///
-  /// The parameters are those of ``LabelWatch``.
-  case labels(known: [LabeledService], nodes: Set<String>)
 
   private enum CodingKeys: String, CodingKey {
-    case tracker, recheck, verify, verifyLabel, portSurvey, follow, alert, swarm, mesh, labels
+    case tracker, recheck, verify, portSurvey, follow, alert, mesh
     case outageSurvey = "crossCheck"
   }
 
@@ -67,15 +57,13 @@ enum Job: Codable, Sendable {
     case hooks(HookProgress)
     /// The alert was delivered.
     case delivered
-    case swarm(SwarmMembership)
     /// The services in the routing mesh; nil if the Swarm does not respond now.
     case mesh([MeshService]?)
-    case labels(LabelReport)
     /// The job has failed for this reason, and is tried again.
     case failed(String)
 
     private enum CodingKeys: String, CodingKey {
-      case tracker, attempt, portSurvey, followed, scriptFailed, hooks, delivered, swarm, mesh, labels, failed
+      case tracker, attempt, portSurvey, followed, scriptFailed, hooks, delivered, mesh, failed
       case outageSurvey = "crossCheck"
     }
 
@@ -93,14 +81,13 @@ enum Job: Codable, Sendable {
     case (.follow(var target), _):
       target.isDone = result.hookProgress?.isDone == true
       return .follow(target)
-    case (.labels(_, let nodes), .labels(let report)): return .labels(known: report.services, nodes: nodes)
     default: return self
     }
   }
 }
 
 extension Job.Result {
-  /// Chooses only cases that vipd 0.6 knows. During an upgrade, vipd and its helpers may differ in version.
+  /// Chooses only cases that vipd 0.8 knows. During an upgrade, vipd and its helpers may differ in version.
   init(_ progress: HookProgress) {
     switch (progress.isRunning, progress.failure, progress.warning) {
     case (false, nil, nil): self = .followed
@@ -117,7 +104,7 @@ extension Job.Result {
     case .scriptFailed(let warning): HookProgress(warning: warning)
     case .failed(let failure): HookProgress(failure: failure)
     case .hooks(let progress): progress
-    case .tracker, .attempt, .outageSurvey, .portSurvey, .delivered, .swarm, .mesh, .labels: nil
+    case .tracker, .attempt, .outageSurvey, .portSurvey, .delivered, .mesh: nil
     }
   }
 }

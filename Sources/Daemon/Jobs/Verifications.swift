@@ -27,15 +27,11 @@ final class Verifications {
       let name = router.name.rawValue
       guard let verification = wanted[name], running[name] != verification.digest else { continue }
       let digest = verification.digest
-      let isInFile = router.service == nil
-      let job: Job =
-        isInFile ? .verify(digest: digest) : .verifyLabel(verification.check.label, address: verification.addresses[0])
       let target = verification.targetDigest
-      helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { [results] result in
+      helper.start("verify \(name)", .verify(digest: digest), timeout: AttemptLog.maxAge) { [results] result in
         results.record(result, target: target, for: name)
       }
       guard !verification.candidates.isEmpty else { continue }
-      // A helper of vipd 0.6 refuses this job, and the result then stays unknown.
       helper.start("port survey \(name)", .portSurvey(digest: digest)) { [results] result in
         if case .portSurvey(let survey) = result { results.record(survey, for: name) }
       }

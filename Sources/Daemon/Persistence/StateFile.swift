@@ -15,7 +15,6 @@ struct SavedState: Codable, Sendable, Hashable {
   /// The services in Swarm's routing mesh that trackers check. They are saved because vipd may restart while the Swarm
   /// has no leader, and Docker cannot list services then.
   var meshServices: [MeshService]?
-  var labels: SavedLabels?
   var hookRoles: SavedHookRoles?
   /// The targets of `verify` that answered. They outlast a boot, or `failover` could not act after all nodes lost power.
   var reachedTargets: Set<String>?
@@ -35,7 +34,7 @@ extension SavedState {
     var state = SavedState()
     var losses: [String] = []
 
-    private enum Key: CodingKey { case boot, drain, members, meshServices, labels, hookRoles, reachedTargets }
+    private enum Key: CodingKey { case boot, drain, members, meshServices, hookRoles, reachedTargets }
     private enum MemberKey: CodingKey { case vipds, others, isComplete, chosen, demotions }
 
     init(from decoder: any Decoder) throws {
@@ -43,7 +42,6 @@ extension SavedState {
       state.boot = read(.boot, in: file, "the boot ID")
       state.drain = read(.drain, in: file, "a drain, which has now ended")
       state.meshServices = read(.meshServices, in: file, "the services in Swarm's routing mesh")
-      state.labels = read(.labels, in: file, "the services' labels, until the Swarm answers")
       state.hookRoles = read(.hookRoles, in: file, "which scripts have run")
       state.reachedTargets = read(.reachedTargets, in: file, "which addresses `verify` has reached")
       guard file.contains(.members) else { return }

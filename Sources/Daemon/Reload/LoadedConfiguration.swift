@@ -15,10 +15,8 @@ struct LoadedConfiguration: Sendable {
   var requiredFiles: [RequiredFile]
 
   /// Reads and checks the file.
-  ///
-  /// - Parameter accepted: if only the Swarm's managers have changed, its text and key are used, and not those on disk.
-  init(_ source: ClusterSource, reusing accepted: LoadedConfiguration? = nil) throws(LoadFailure) {
-    contents = if let accepted { accepted.contents } else { try source.contents() }
+  init(_ source: ClusterSource) throws(LoadFailure) {
+    contents = try source.contents()
     let outcome = source.parse(contents)
     do throws(InvalidClusterFile) {
       cluster = try outcome.get()
@@ -31,12 +29,12 @@ struct LoadedConfiguration: Sendable {
     try Credentials.fill(&cluster)
     digest = outcome.digest
     warnings = outcome.diagnostics.filter { $0.severity == .warning }.map(\.description)
-    let reading = if let accepted { accepted.key } else { try source.keyFile.read() }
+    let reading = try source.keyFile.read()
     key = reading.checked(needsKey: cluster.needsKey)
 
     var files = signingPaths.map { RequiredFile(kind: .signingKey, path: $0) }
     if let path = reading.path { files.append(RequiredFile(kind: .clusterKey, path: path)) }
-    if let path = source.path { files.append(RequiredFile(kind: .clusterFile, path: path)) }
+    files.append(RequiredFile(kind: .clusterFile, path: source.path))
     requiredFiles = files.excludingCredentials(in: Credentials.directory)
     if let problem = key.problem { warnings.append(problem.sentence) }
   }

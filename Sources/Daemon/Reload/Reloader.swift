@@ -12,19 +12,13 @@ import TextOutput
 
 /// Reads the cluster file again. An invalid file is rejected, and the current one stays in effect.
 final class Reloader {
-  enum Cause {
-    /// An admin wants the file and the key on disk to take effect.
-    case request
-    /// The Swarm has other managers. Edits on disk are not applied.
-    case managers
-  }
-
   private static let editCheckInterval = Duration.seconds(10)
 
   private(set) var isReloading = false
   /// What is in effect.
   private var accepted: LoadedConfiguration
-  private var rejections: [Cause: String] = [:]
+  /// Why the last reload has failed; nil if it has succeeded.
+  private(set) var lastRejection: String?
   private var diskState = ClusterSource.DiskState.unchanged
   /// Nil while a check waits for the disk.
   private var nextEditCheck: Instant? = Instant.now() + Reloader.editCheckInterval
@@ -36,18 +30,16 @@ final class Reloader {
   private let source: ClusterSource
   private let context: NodeContext
   private let trackers: TrackerSupervisor
-  private let labels: LabelSupervisor
   private let hooks: HookSupervisor
   private let alerts: Alerts
 
   init(
     _ context: NodeContext, source: ClusterSource, loaded: LoadedConfiguration, trackers: TrackerSupervisor,
-    labels: LabelSupervisor, hooks: HookSupervisor, alerts: Alerts, allowsRoot: Bool
+    hooks: HookSupervisor, alerts: Alerts, allowsRoot: Bool
   ) {
     self.context = context
     self.source = source
     self.trackers = trackers
-    self.labels = labels
     self.hooks = hooks
     self.alerts = alerts
     self.allowsRoot = allowsRoot
@@ -59,8 +51,6 @@ final class Reloader {
 
   /// The hash of the file that is in effect.
   var digest: String { accepted.digest }
-  /// Why the last reload has failed; nil if it has succeeded.
-  var lastRejection: String? { rejections[.request] ?? rejections[.managers] }
   /// What is wrong with the cluster key, as of the last reload.
   var keyProblem: Problem? { accepted.key.problem }
 
@@ -69,7 +59,7 @@ final class Reloader {
     switch diskState {
     case .unreadable(let problems): return problems
     case .edited where lastRejection == nil:
-      let text = "\(source.name) was edited but not reloaded, so checks and hooks may fail if a helper restarts"
+      let text = "\(source.path) was edited but not reloaded, so checks and hooks may fail if a helper restarts"
       return [Problem(.notReloaded, text, advice: "run `vipctl reload`, or undo the edit")]
     case .edited, .unchanged: return []
     }
@@ -86,34 +76,31 @@ final class Reloader {
   var absence: Problem? {
     guard context.cluster.node(named: context.name) == nil else { return nil }
     return Problem(
-      .clusterFile, "\(source.name) does not name \(context.name), so this node holds no address",
+      .clusterFile, "\(source.path) does not name \(context.name), so this node holds no address",
       advice: "add the node to the file, or stop and disable vipd here")
   }
 
   /// - Returns: What has changed, for the admin.
-  nonisolated(nonsending) func reload(for cause: Cause) async throws(ControlFailure) -> String {
+  nonisolated(nonsending) func reload() async throws(ControlFailure) -> String {
     guard !isReloading else { throw ControlFailure("a reload is already in progress (try again when it has finished)") }
     try context.requireRunning()
     isReloading = true
     defer { isReloading = false }
     do throws(ControlFailure) {
-      let loaded = try await source.load(reusing: cause == .managers ? accepted : nil)
-      if cause == .request { try requireHelpers(for: loaded.cluster) }
+      let loaded = try await source.load()
+      try requireHelpers(for: loaded.cluster)
       try validateAndWidenFilter(loaded.cluster)
       await trackers.checkCandidates(of: loaded.cluster)
       try context.requireRunning()
       // Again, because the host may have changed in the meantime.
       try validateAndWidenFilter(loaded.cluster)
-      rejections[.managers] = nil
-      if cause == .request {
-        rejections[.request] = nil
-        diskState = .unchanged
-      }
+      lastRejection = nil
+      diskState = .unchanged
       let changes = apply(loaded)
       await driver.waitForKernel()
       return changes
     } catch {
-      rejections[cause] = error.error
+      lastRejection = error.error
       reject(because: error.error)
       throw error
     }
@@ -140,7 +127,7 @@ final class Reloader {
     }
     let loaded = try await source.load()
     guard loaded.digest == digest, loaded.key.keys == driver.node.members.keys else {
-      throw ControlFailure("\(source.name) or the cluster key was changed, and has not been reloaded")
+      throw ControlFailure("\(source.path) or the cluster key was changed, and has not been reloaded")
     }
     return "a reload would change nothing"
   }
@@ -149,21 +136,20 @@ final class Reloader {
   private func requireHelpers(for file: ClusterConfiguration) throws(ControlFailure) {
     guard !allowsRoot, file.helpers(on: context.name).contains(.root) else { return }
     throw ControlFailure(
-      "\(source.name): vipd has given up root, because the file had no 'root' or 'user' at startup "
+      "\(source.path): vipd has given up root, because the file had no 'root' or 'user' at startup "
         + "(drain this node, and restart vipd as root)")
   }
 
-  /// Throws if the running daemon cannot apply `file`. Otherwise the kernel's packet filter now passes the
+  /// Throws if the running daemon cannot apply `cluster`. Otherwise the kernel's packet filter now passes the
   /// advertisements of both files; ``reject(because:)`` narrows it again.
-  private func validateAndWidenFilter(_ file: ClusterConfiguration) throws(ControlFailure) {
-    let cluster = labels.addingRouters(to: file)
+  private func validateAndWidenFilter(_ cluster: ClusterConfiguration) throws(ControlFailure) {
     let hostAddresses = Set(driver.node.host.interfaces.flatMap(\.addresses).map(\.ip))
     if cluster.node(named: context.name) == nil, let renamed = try? cluster.node(holding: hostAddresses) {
-      throw ControlFailure("\(source.name): this node, \(context.name), is now called \(renamed.name) (restart vipd)")
+      throw ControlFailure("\(source.path): this node, \(context.name), is now called \(renamed.name) (restart vipd)")
     }
     let routers = cluster.virtualRouters(for: context.name)
     if let reason = driver.checks.rejection(of: routers) {
-      throw ControlFailure("\(source.name): \(reason)")
+      throw ControlFailure("\(source.path): \(reason)")
     }
     do throws(HostNetworkFailure) {
       // The kernel rejects a filter that is too long.
@@ -181,7 +167,7 @@ final class Reloader {
     trackers.discardCandidates()
     // If this fails, the filter only passes more packets than it needs to.
     try? setReceptionFilter(adding: [])
-    let message = "\(source.name): rejected, keeping the current configuration:"
+    let message = "\(source.path): rejected, keeping the current configuration:"
     context.reporter.logger.error("\(message)\n\(reason)")
     context.reporter.publish(.configuration, "\(message) \(ProgramOutput.quoted(reason))")
   }
@@ -189,16 +175,14 @@ final class Reloader {
   private func apply(_ loaded: LoadedConfiguration) -> String {
     let oldCluster = context.cluster
     let oldRouters = driver.node.configurations
-    context.use(labels.assignAddresses(in: loaded.cluster))
-    labels.updateWatch()
+    context.use(loaded.cluster)
     accepted = loaded
 
     let checkResults = trackers.candidateResults
     let keyChange = driver.batch { () -> String? in
       let change = apply(loaded.key)
       trackers.promoteCandidates()
-      let results = trackers.results.merging(labels.results) { _, ofLabel in ofLabel }
-      driver.submit(.reconfigure(context.ownRouters, trackers: results))
+      driver.submit(.reconfigure(context.ownRouters, trackers: trackers.results))
       hooks.applyConfiguration(because: "the cluster file has changed")
       return change
     }
@@ -209,7 +193,7 @@ final class Reloader {
     ]
     let message = (changes.compactMap(\.self) + checkResults).joined(separator: "; ")
     for warning in loaded.warnings { context.reporter.logger.warning("\(warning)") }
-    context.reporter.announce(.configuration, "\(source.name) applied: \(message)")
+    context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
     return message
   }
 

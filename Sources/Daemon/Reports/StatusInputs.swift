@@ -31,7 +31,6 @@ struct StatusInputs: Sendable {
   private let verifications: VerificationResults
   private let hooks: [String: HookJob]
   private let alerts: Alerts
-  private let services: ServiceFindings
 
   private let file: ConfigurationStatus
   /// The problem that the cluster file does not name this node; nil if the file names it.
@@ -40,8 +39,7 @@ struct StatusInputs: Sendable {
 
   init(
     isStopped: Bool, setup: RunningNode.Setup, context: NodeContext, clockSteps: ClockSteps,
-    trackers: TrackerSupervisor,
-    hooks: HookSupervisor, alerts: Alerts, services: ServiceFindings, reloader: Reloader
+    trackers: TrackerSupervisor, hooks: HookSupervisor, alerts: Alerts, reloader: Reloader
   ) {
     self.isStopped = isStopped
     self.setup = setup
@@ -60,12 +58,11 @@ struct StatusInputs: Sendable {
     verifications = trackers.verifications.results
     self.hooks = hooks.jobs
     self.alerts = alerts
-    self.services = services
 
     // The errors quote the file, which may have a secret. So the TCP port hides them like a program's output.
     let errors = reloader.lastRejection?.split(separator: "\n").map { ProgramOutput.quoted(String($0)) }
     file = ConfigurationStatus(
-      setup.source.name, digest: reloader.digest, loaded: now - context.configuredAt,
+      setup.source.path, digest: reloader.digest, loaded: now - context.configuredAt,
       rejected: errors?.joined(separator: "\n"))
     absence = reloader.absence
     fileProblems = reloader.diskProblems + [reloader.keyProblem, reloader.pendingRestart].compactMap(\.self)
@@ -74,11 +71,10 @@ struct StatusInputs: Sendable {
   var snapshot: StatusSnapshot {
     let daemon = DaemonFacts(
       version: setup.version, uptime: now - startedAt, file: file, isStopped: isStopped,
-      faults: [absence].compactMap(\.self) + services.faults, warnings: warnings)
+      faults: [absence].compactMap(\.self), warnings: warnings)
     let helpers = HelperResults(
       trackers: configuration.trackers.compactMap(state), hooks: hookStatuses,
-      reachability: verifications.reachability(at: now),
-      containers: services.containers)
+      reachability: verifications.reachability(at: now))
     return StatusSnapshot(of: node, in: configuration, daemon: daemon, helpers: helpers, at: now, wallClock: .wallClock)
   }
 
@@ -89,8 +85,7 @@ struct StatusInputs: Sendable {
   }
 
   private var warnings: [Problem] {
-    var warnings = services.warnings
-    warnings += configuration.trackers.compactMap { trackers[$0.name.rawValue]?.stallProblem }
+    var warnings = configuration.trackers.compactMap { trackers[$0.name.rawValue]?.stallProblem }
     warnings += fileProblems + [setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
     warnings += portProblems + keepalivedProblems + meshProblems + alerts.problems
     return warnings + (setup.connections?.status.problems ?? [])

@@ -79,7 +79,6 @@ public final class Daemon: Sendable {
     var listen: ClusterConfiguration.Endpoint?
     var permissions: ControlPermissions
     var stateFile: StateFile?
-    var swarm: SwarmMembers?
 
     /// Waits until the state, the history, and the log are written, but not for a disk that hangs.
     ///
@@ -96,14 +95,12 @@ public final class Daemon: Sendable {
   private func assemble() throws -> Parts {
     try Privileges.protectMemory()
     try raiseDescriptorLimit()
-    if let addresses = source.labelRangeStarts { try checkArguments(addresses) }
     Heap.returnLargeBuffers()
-    // An error in the file's text is reported by `load`, when the Swarm's managers are known.
+    // The launcher is forked before `load` reads the secrets, so that it has none of them in its memory.
     let file = try source.outcome()
     let allowsRoot = Launcher.usesSystemd || file.configuration?.needsRoot == true
     let connect = try Launcher.start(allowsRoot: allowsRoot)
-    let swarm = try file.followsSwarm ? SwarmMembers.find(connect) : nil
-    let loaded = try load(swarm)
+    let loaded = try load()
     let named = try namedNode(of: loaded.cluster)
 
     let lock = try takeNetworkLock()
@@ -150,8 +147,7 @@ public final class Daemon: Sendable {
     Descriptors.reserve()
     return Parts(
       lock: lock, runningNode: runningNode, signals: signals, control: control, listen: loaded.cluster.control.listen,
-      permissions: ControlPermissions(owner: identity.isService ? nil : identity.user), stateFile: stateFile,
-      swarm: swarm)
+      permissions: ControlPermissions(owner: identity.isService ? nil : identity.user), stateFile: stateFile)
   }
 
   private func operate(_ parts: Parts) throws -> Int32 {
@@ -161,9 +157,6 @@ public final class Daemon: Sendable {
       while let signal = signals.next() { runningNode.assumeIsolated { $0.signalled(signal) } }
     }
     try runningNode.assumeIsolated { runningNode throws in try runningNode.start() }
-    if let swarm = parts.swarm {
-      runningNode.assumeIsolated { [source] in $0.followSwarm(as: swarm.own, updating: source) }
-    }
     let started = startControl(parts)
     server.withLock { $0 = started }
     ServiceManager.notify("READY=1")
@@ -207,8 +200,7 @@ extension Daemon {
     Descriptors.raiseLimit()
   }
 
-  private func load(_ swarm: SwarmMembers?) throws -> LoadedConfiguration {
-    if let swarm { source.adopt(swarm.managers) }
+  private func load() throws -> LoadedConfiguration {
     let loaded = try LoadedConfiguration(source)
     // Docker creates this file in each container.
     let containerWarnings = access("/.dockerenv", F_OK) == 0 ? loaded.cluster.containerWarnings : []
@@ -222,7 +214,7 @@ extension Daemon {
     RealTime.request(logger)
     try Privileges.drop(to: identity)
     try Confinement.apply(
-      reading: [source.path].compactMap(\.self) + KeyLocation.paths + (cluster?.signing?.files ?? []),
+      reading: [source.path] + KeyLocation.paths + (cluster?.signing?.files ?? []),
       writing: paths, logger)
     if identity.requiresSwitch, identity.name != "vipd" {
       logger.warning("user vipd: not found, running as \(identity.name) (adduser --system --group vipd)")
@@ -230,32 +222,16 @@ extension Daemon {
     warnOfUnreadableFile()
   }
 
-  /// Finds mistakes in the command of vipd's container, which would otherwise look like a working one.
-  private func checkArguments(_ addresses: [InterfaceAddress]) throws {
-    let own = try LinuxHost().interfaces().flatMap { $0.addresses.map(\.address) }
-      .filter { !$0.ip.isLoopback && !$0.ip.isLinkLocal }
-    let outsider = addresses.first { $0.showsNetwork && !$0.sharesNetwork(with: own) }
-    if let outsider {
-      throw ConfigurationFailure(
-        "\(outsider): this host has no address in that network (it has \(own.map(\.description).joined(separator: ", ")))"
-      )
-    }
-  }
-
   /// Takes the lock that allows only one vipd on a host. Waits for a moment: while a service is updated, Docker may
   /// still be stopping the previous container.
   private func takeNetworkLock() throws -> NetworkLock {
-    let isDockerService = source.labelRangeStarts != nil
-    let end = Instant.now() + .seconds(isDockerService ? 15 : 3)
+    let end = Instant.now() + .seconds(KeyLocation.isInImage ? 15 : 3)
     repeat {
       if let lock = try NetworkLock() { return lock }
       // The delay is random, so that one of two daemons that start together gets the lock.
       usleep(.random(in: 50_000...250_000))
     } while Instant.now() < end
-    let remedy =
-      isDockerService
-      ? "one service takes several addresses: repeat --labels, or give it a range"
-      : "one vipd serves all of a host's addresses: put the virtual routers into one cluster file"
+    let remedy = "one vipd serves all of a host's addresses: put the virtual routers into one cluster file"
     throw ConfigurationFailure("another vipd runs on this host (\(remedy))")
   }
 
@@ -278,9 +254,9 @@ extension Daemon {
       do throws(NodeSearchError) {
         return try cluster.node(holding: held).name
       } catch {
-        guard case .noneFits = error else { throw ConfigurationFailure("\(source.name): \(error)") }
+        guard case .noneFits = error else { throw ConfigurationFailure("\(source.path): \(error)") }
         // This is no ConfigurationFailure, so the service manager starts vipd again. The address may exist by then.
-        guard .now() < end else { throw ControlFailure("\(source.name): \(error)") }
+        guard .now() < end else { throw ControlFailure("\(source.path): \(error)") }
       }
       usleep(100_000)
     }
@@ -332,7 +308,7 @@ extension Daemon {
   private func warnOfUnreadableFile() {
     guard (try? source.outcome()) == nil else { return }
     logger.warning(
-      "\(source.name): not readable by the user that vipd runs as, so a reload will fail (\(ClusterFile.repair(source.name)))"
+      "\(source.path): not readable by the user that vipd runs as, so a reload will fail (\(ClusterFile.repair(source.path)))"
     )
   }
 }

@@ -307,7 +307,7 @@ extension TrackerReport {
       self.init(pending: tracker)
       isUp = false
       detail = cause
-    case .attempt, .outageSurvey, .portSurvey, .delivered, .followed, .scriptFailed, .hooks, .swarm, .mesh, .labels:
+    case .attempt, .outageSurvey, .portSurvey, .delivered, .followed, .scriptFailed, .hooks, .mesh:
       return nil
     }
   }

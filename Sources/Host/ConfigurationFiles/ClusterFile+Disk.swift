@@ -13,11 +13,9 @@ extension ClusterFile {
 
   /// Reads a file from disk; `-` is standard input.
   /// - Throws: `UnreadableFile` if it cannot be read. Errors in the contents are in the outcome.
-  public static func load(path: String, managers: [SwarmManager]? = nil, localOnly: [IPAddress: String] = [:])
-    throws(UnreadableFile) -> Outcome
-  {
+  public static func load(path: String, localOnly: [IPAddress: String] = [:]) throws(UnreadableFile) -> Outcome {
     let fileName = path == standardInputPath ? "<stdin>" : path
-    return parse(bytes: try bytes(ofFileAt: path), fileName: fileName, managers: managers, localOnly: localOnly)
+    return parse(bytes: try bytes(ofFileAt: path), fileName: fileName, localOnly: localOnly)
   }
 
   /// A file's text, to show or change its lines.

@@ -1,36 +1,20 @@
-// The one answer to "does this service work on this host?". The tracker `docker` and the labels both ask here.
+// Decides for the tracker `docker` whether a Swarm service, or a single container, works on this host.
 //
 // A service works if one of its containers is healthy and not about to end. A service in Swarm's routing mesh needs no
 // container on this host. What the Swarm says about its tasks only explains a failure, so a failover needs no quorum.
 
+import Configuration
 import NetworkTypes
 import TextOutput
 import Watches
 
 /// Whether a service works on this host, and why not.
-public struct ServiceHealth: Codable, Sendable, Hashable {
+public struct ServiceHealth: Sendable, Hashable {
   public var state: State
   /// One line that names the service: `proxy is not healthy here: Up 3 minutes (unhealthy)`.
   public var detail: String
-  /// What Docker's health check says; nil if no container runs here.
-  public var check: Check?
 
-  public enum Check: String, Codable, Sendable {
-    /// The container has no health check, or the service needs no container here.
-    case absent
-    case passing
-    case starting
-    case failing
-    /// Docker has not answered for so long that its last answer no longer counts.
-    case unknown
-  }
-
-  /// The health of a service whose containers cannot be listed.
-  public static func unknown(_ service: String) -> ServiceHealth {
-    ServiceHealth(.failed, "the health of \(service) is unknown here because Docker cannot be queried", check: .unknown)
-  }
-
-  public enum State: String, Codable, Sendable {
+  public enum State: Sendable {
     case working
     /// It has worked until Docker told it to stop, and may still finish its open connections.
     case stopping
@@ -40,8 +24,7 @@ public struct ServiceHealth: Codable, Sendable, Hashable {
     case elsewhere
   }
 
-  public init(_ state: State, _ detail: String, check: Check? = nil) {
-    self.check = check
+  init(_ state: State, _ detail: String) {
     self.state = state
     self.detail = oneLine(detail)
   }
@@ -49,29 +32,31 @@ public struct ServiceHealth: Codable, Sendable, Hashable {
 
 /// Judges one service, again and again.
 public struct ServiceJudge: Sendable {
-  public let service: String
+  private let workload: ClusterConfiguration.DockerWorkload
   /// The last verdict.
   public private(set) var state: ServiceHealth.State?
-  /// The first process of the best container that runs. It shows an end also while dockerd does not run.
+  /// The first process of the healthy container; nil if there is none, or if /proc does not show it.
   public private(set) var watchedProcess: WatchedProcess?
 
   private var containers: [Container] = []
-  private var startErrors: [Container.ID: String] = [:]
+  private var startError: String?
   /// The last known stage of each running container. The stages are remembered, because Docker keeps only its last 256
   /// events, and each health check makes three.
   private var lifecycles: [Container.ID: (stage: ContainerSurvey.Lifecycle, since: Instant)] = [:]
   private var processes: [Container.ID: ContainerProcess] = [:]
 
-  public init(of service: String) {
-    self.service = service
+  public init(of workload: ClusterConfiguration.DockerWorkload) {
+    self.workload = workload
   }
+
+  private var service: String { workload.name }
 
   public var hasRunningContainer: Bool { containers.contains(where: \.isRunning) }
 
   /// Replaces what is known about the service's containers.
   public mutating func update(with survey: ContainerSurvey, at now: Instant) {
-    containers = survey.containers[service] ?? []
-    startErrors = survey.startErrors
+    containers = survey.containers
+    startError = survey.startError
     let running = containers.filter(\.isRunning).map(\.id)
     processes = processes.filter { running.contains($0.key) }
     lifecycles = lifecycles.filter { id, known in
@@ -90,7 +75,7 @@ public struct ServiceJudge: Sendable {
     watchedProcess = nil
     let health =
       if isInMesh {
-        ServiceHealth(.working, "Docker responds, and \(service) is in the routing mesh", check: .absent)
+        ServiceHealth(.working, "Docker responds, and \(service) is in the routing mesh")
       } else if hasRunningContainer {
         healthOfRunningContainers()
       } else {
@@ -104,7 +89,7 @@ public struct ServiceJudge: Sendable {
     let running = containers.filter(\.isRunning)
     for container in running where container.isHealthy && isAlive(container.id) {
       watchedProcess = processes[container.id]?.watched
-      return ServiceHealth(.working, "\(service) runs here: \(container.status)", check: container.check)
+      return ServiceHealth(.working, "\(service) runs here: \(container.status)")
     }
     if running.contains(where: { lifecycles[$0.id]?.stage == .stopping }) {
       // The Swarm also stops a container because it has failed.
@@ -112,8 +97,7 @@ public struct ServiceJudge: Sendable {
       return ServiceHealth(isPlanned ? .stopping : .failed, "\(service) is being stopped here")
     }
     for container in running where isAlive(container.id) {
-      watchedProcess = processes[container.id]?.watched
-      return ServiceHealth(.failed, "\(service) is not healthy here: \(container.status)", check: container.check)
+      return ServiceHealth(.failed, "\(service) is not healthy here: \(container.status)")
     }
     return ServiceHealth(.failed, "\(service) has exited here")
   }
@@ -136,12 +120,19 @@ public struct ServiceJudge: Sendable {
       return ServiceHealth(.failed, "the Swarm has no service \(service)\(hint)")
     case .noSwarm:
       let cause = "`service: \(service)` matches only Swarm tasks, and this host is not in a Swarm"
-      return ServiceHealth(.failed, "\(cause) (for other containers, use the label vipd.address)")
+      return ServiceHealth(.failed, "\(cause) (for other containers, use `container` instead)")
     case .wanted(let error?):
       return notRunning(because: Engine.quotation(of: error))
     case .wanted(nil), nil:
-      guard let newest = containers.first else { return ServiceHealth(.failed, "\(service) has no container here") }
-      return notRunning(because: startErrors[newest.id].map(Engine.quotation) ?? newest.status)
+      guard let newest = containers.first else { return withoutContainer }
+      return notRunning(because: startError.map(Engine.quotation) ?? newest.status)
+    }
+  }
+
+  private var withoutContainer: ServiceHealth {
+    switch workload {
+    case .service(let name): ServiceHealth(.failed, "\(name) has no container here")
+    case .container(let name): ServiceHealth(.failed, "no container here is named \(name)")
     }
   }
 

@@ -5,8 +5,8 @@ import Testing
 
 @testable import ClusterSupport
 
-/// Labels with a list of nodes, on real Docker engines: two hosts with Compose, and a Swarm with a worker.
-@Suite("Labels on Compose hosts and workers", .secondTier, .runsClusters)
+/// vipd's image on real Docker engines: two hosts with Compose, and a Swarm with a worker.
+@Suite("Containers on Compose hosts and workers", .secondTier, .runsClusters)
 struct DockerHostTests {
   private static let nodes = ["n1", "n2"]
   private static let compose = "cd /run/app && docker-compose"
@@ -14,17 +14,27 @@ struct DockerHostTests {
     services:
       vipd:
         image: vipd
-        command: [--nodes, "10.0.10.31,10.0.10.32", --labels, 10.0.10.48-10.0.10.49/24]
         network_mode: host
         cap_add: [NET_ADMIN]
         restart: always
-        volumes: ["/var/run/docker.sock:/var/run/docker.sock", "./key:/run/secrets/vipd-key"]
+        volumes: ["/var/run/docker.sock:/var/run/docker.sock", "./key:/run/secrets/vipd-key", "./config:/etc/vipd:ro"]
       web:
         image: web
+        container_name: web
         ports: ["80:80"]
         restart: always
-        labels: {vipd.address: 10.0.10.48, vipd.connections: keep, vipd.verify: "80"}
         healthcheck: {test: [CMD, traefik, healthcheck], interval: 1s}
+
+    """
+
+  /// Without failback, only a test's events move the address. A dockerd on a busy machine may need seconds to respond.
+  private static let clusterFile = """
+    cluster: docker
+    nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
+    trackers:
+      web: {docker: {container: web}, timeout: 5s}
+    virtual_routers:
+      - {name: site, vrid: 48, addresses: [10.0.10.48/24], track: [web], connections: keep, verify: {tcp: 80}, preempt: false}
 
     """
 
@@ -39,15 +49,21 @@ struct DockerHostTests {
     }
   }
 
-  private func startCompose(on hosts: SwarmHosts, file: String = composeFile) async throws {
+  private func startCompose(on hosts: SwarmHosts) async throws {
     for name in Self.nodes {
       try await hosts.startEngine(on: name)
-      try hosts.makeWebImage("web", on: name)
-      try hosts.testbed[name].write(file, toRun: "app/compose.yaml")
-      try hosts.testbed[name].write(TestbedKey.text, toRun: "app/key")
-      try hosts.run("\(Self.compose) up --detach", on: name)
+      try await startContainers(on: name, among: hosts)
     }
     try await hosts.expectReady()
+  }
+
+  private func startContainers(on name: String, among hosts: SwarmHosts) async throws {
+    try hosts.makeWebImage("web", on: name)
+    try hosts.testbed[name].write(Self.composeFile, toRun: "app/compose.yaml")
+    try hosts.testbed[name].write(Self.clusterFile, toRun: "app/config/vipd.yaml")
+    try hosts.testbed[name].write(TestbedKey.text, toRun: "app/key")
+    try hosts.run("\(Self.compose) up --detach", on: name)
+    try await hosts.expect(tracker: "web", on: name, isUp: true, saying: "web runs here")
   }
 
   /// Runs `event` on the present holder, while a client sends requests, and waits until the other node answers.
@@ -87,56 +103,69 @@ struct DockerHostTests {
     }
   }
 
-  @Test("With Compose, a killed container and a power cut move the address, whatever labels other containers have")
+  @Test("With Compose, a killed container and a power cut move the address, whatever other containers run")
   func faultsWithCompose() async throws {
     try await withHosts { hosts in
       try await startCompose(on: hosts)
-      let forged = "LABEL vipd.address=10.0.10.48 com.docker.compose.service=web com.docker.swarm.service.name=web"
-      try hosts.makeWebImage("impostor", on: "n1", with: forged)
-      try hosts.run("docker run --detach impostor && \(Self.compose) run --detach web", on: "n1")
-      try startContainerWithHugeLabel(on: "n1", among: hosts)
-
-      try await expectMove(among: hosts, isPlanned: false) { try hosts.run("\(Self.compose) kill web", on: $0) }
-      try hosts.run("docker rm --force huge && \(Self.compose) up --detach", on: "n1")
+      let killed = try await expectMove(among: hosts, isPlanned: false) { holder in
+        for name in ["web-2", "my-web"] { try hosts.run("docker run --detach --name \(name) web", on: holder) }
+        try startContainerWithHugeLabel(on: holder, among: hosts)
+        try hosts.run("docker kill web", on: holder)
+      }
+      try await hosts.expect(tracker: "web", on: killed, isUp: false, saying: "web is not running here")
+      try hosts.run("docker rm --force huge && \(Self.compose) up --detach", on: killed)
       let rebooted = try await expectMove(among: hosts, isPlanned: false) { try hosts.cutPower(of: $0) }
       try await hosts.restart(rebooted)
       try await hosts.expectReady(on: rebooted)
     }
   }
 
-  @Test("With Docker's default timers, a starting container holds the address, and doctor names the timers")
-  func updateOnBothHosts() async throws {
+  @Test("Only a container's exact name counts: not a part of it, a pattern, or the start of its ID")
+  func exactName() async throws {
     try await withHosts { hosts in
-      try await startCompose(on: hosts, file: Self.composeFile.replacing(", interval: 1s", with: ""))
-      let findings = try hosts.run("\(Self.compose) exec -T vipd vipctl doctor --json || true", on: "n1")
-      #expect(findings.contains("to 3 min to notice a hang") && findings.contains("interval: 2s"), "\(findings)")
-      // n1 is still starting when n2 is updated.
-      for _ in Self.nodes {
-        let holder = try #require(hosts.testbed.holders(of: SwarmHosts.address).first?.name)
-        let client = try TrafficClient(
-          from: hosts.testbed.client, to: SwarmHosts.address, period: .milliseconds(20), deadline: .seconds(10))
-        try hosts.run("\(Self.compose) up --detach --force-recreate web", on: holder)
-        try await client.waitForAnswer(from: holder == "n1" ? "n2" : "n1", for: .seconds(2))
-        #expect(client.stop().failures == [:])
+      try await hosts.startEngine(on: "n1")
+      try await startContainers(on: "n1", among: hosts)
+      let id = try hosts.run("docker inspect --type container --format '{{.Id}}' web", on: "n1")
+      for name in ["we", "eb", "w.b", String(id.prefix(12))] {
+        let file = Self.clusterFile.replacing("container: web", with: "container: \"\(name)\"")
+        try hosts.testbed["n1"].write(file, toRun: "app/config/vipd.yaml")
+        try hosts.run("\(Self.compose) exec -T vipd vipctl reload", on: "n1")
+        try await hosts.expect(tracker: "web", on: "n1", isUp: false, saying: "no container here is named \(name)")
       }
     }
   }
 
-  @Test("An unhealthy container ranks below a healthy one, and so does one whose dockerd hangs")
-  func ranking() async throws {
+  @Test("The doctor warns if the tracked container has no health check, or Docker's default timers")
+  func detectionTime() async throws {
+    try await withHosts { hosts in
+      try await hosts.startEngine(on: "n1")
+      try await startContainers(on: "n1", among: hosts)
+      try hosts.run("docker run --detach --name untracked web", on: "n1")
+      func findings(withOptions options: String) throws -> String {
+        try hosts.run("docker rm --force web && docker run --detach --name web \(options) web", on: "n1")
+        return try hosts.run("\(Self.compose) exec -T vipd vipctl doctor --listen 0 --json || true", on: "n1")
+      }
+      let missing = try findings(withOptions: "--no-healthcheck")
+      #expect(missing.contains("it has no health check") && !missing.contains("container untracked"), "\(missing)")
+      let slow = try findings(withOptions: "--health-cmd true")
+      #expect(slow.contains("to 3 min to notice a hang") && slow.contains("interval: 2s"), "\(slow)")
+      let fast = try findings(withOptions: "--health-cmd true --health-interval 2s --health-timeout 2s")
+      #expect(!fast.contains("to notice a hang") && !fast.contains("it has no health check"), "\(fast)")
+    }
+  }
+
+  @Test("The address leaves an unhealthy container, and a host whose dockerd hangs")
+  func unhealthy() async throws {
     try await withHosts { hosts in
       try await startCompose(on: hosts)
-      let inContainer = "\(Self.compose) exec -T web busybox"
-      try await hosts.expect("n1")
-      try await expectMove(among: hosts, isPlanned: false) { try hosts.run("\(inContainer) touch /sick", on: $0) }
-      try hosts.run("\(inContainer) touch /sick", on: "n2")
-      try await hosts.expect(problem: "holds it, but its container is unhealthy")
-      for name in Self.nodes { try hosts.run("\(inContainer) rm /sick", on: name) }
-      try await hosts.expect("n1")
+      let sick = try await expectMove(among: hosts, isPlanned: false) {
+        try hosts.run("docker exec web busybox touch /sick", on: $0)
+      }
+      try await hosts.expect(tracker: "web", on: sick, isUp: false, saying: "web is not healthy here")
+      try hosts.run("docker exec web busybox rm /sick", on: sick)
 
-      defer { hosts.engines["n1"]?.process.resume() }
+      defer { for engine in hosts.engines.values { engine.process.resume() } }
       try await expectMove(among: hosts, isPlanned: false) { hosts.engines[$0]?.process.suspend() }
-      try await hosts.expect(problem: "the health of web is unknown")
     }
   }
 
@@ -165,17 +194,14 @@ struct DockerHostTests {
         try host.run("docker", ["ps"]).status.isSuccess
       }
       try hosts.loadImage(on: "n1")
-      try hosts.makeWebImage("web", on: "n1")
-      try host.write(Self.composeFile, toRun: "app/compose.yaml")
-      try host.write(TestbedKey.text, toRun: "app/key")
-      try hosts.run("\(Self.compose) up --detach", on: "n1")
+      try await startContainers(on: "n1", among: hosts)
       try await hosts.expect("n1")
 
       try hosts.run("kill $(cat /run/docker.pid)", on: "n1")
       #expect(try await activator.wait(within: DockerEngine.patience).isSuccess)
       guard hasLiveRestore else { return }
       try host.perform("rm /run/docker.sock")
-      try await hosts.expect(problem: "restart vipd's container")
+      try await hosts.expect(tracker: "web", on: "n1", isUp: false, saying: "restart vipd's container")
     }
   }
 
@@ -188,27 +214,21 @@ struct DockerHostTests {
     try hosts.run(script, on: node)
   }
 
-  @Test("The status explains a misspelled label, a port that is in use, and a port that is not published")
-  func mistakes() async throws {
+  @Test("The status explains a container that cannot start because its port is in use")
+  func portInUse() async throws {
     try await withHosts { hosts in
-      try await startCompose(on: hosts)
-      for (options, problem) in [
-        ("--label vipd.adress=10.0.10.49", "its label 'vipd.adress' has no effect (did you mean vipd.address?)"),
-        ("--label vipd.address=10.0.10.49 --publish 80:80", "port is already allocated"),
-        ("--label vipd.address=10.0.10.49 --publish 127.0.0.1:81:80", "it publishes no port on its virtual address"),
-      ] {
-        try hosts.run("docker run --detach --name second \(options) web || true", on: "n2")
-        // Docker's errors are shown only on the Unix socket.
-        let status = "docker exec $(docker ps --quiet --filter name=vipd) vipctl status || true"
-        try await eventually(within: DockerEngine.patience, "the status says '\(problem)'") {
-          try hosts.run(status, on: "n1").contains(problem)
-        }
-        try hosts.run("docker rm --force second", on: "n2")
+      try await hosts.startEngine(on: "n1")
+      try await startContainers(on: "n1", among: hosts)
+      try hosts.run("docker rename web other && ! docker run --detach --name web --publish 80:80 web", on: "n1")
+      // Docker's errors are shown only on the Unix socket.
+      let status = "\(Self.compose) exec -T vipd vipctl status --json"
+      try await eventually(within: DockerEngine.patience, "the status has Docker's error") {
+        try hosts.run(status, on: "n1").contains("port is already allocated")
       }
     }
   }
 
-  @Test("A worker holds the address of a service whose containers have the label")
+  @Test("A worker holds the address while it runs a task of the service, and an image cannot pose as one")
   func worker() async throws {
     try await withHosts { hosts in
       // n1, which the address prefers, is the worker.
@@ -218,23 +238,17 @@ struct DockerHostTests {
         try hosts.makeWebImage("impostor", on: name, with: "LABEL com.docker.swarm.service.name=web")
         try hosts.run("docker run --detach --name web.1.impostor impostor", on: name)
       }
-      let services = """
-        set -e; docker node demote n1
-        docker service create --detach --name vipd --mode global --network host --cap-add NET_ADMIN --secret vipd-key \
-        --mount type=bind,src=/var/run/docker.sock,dst=/var/run/docker.sock vipd --nodes 10.0.10.31,10.0.10.32 --labels 10.0.10.48/24
-        docker service create --detach --no-resolve-image --name web --publish mode=host,target=80,published=80 \
-        --label vipd.address=10.0.10.48 --container-label vipd.connections=keep web
-        """
-      try hosts.run(services, on: "n2")
-      try await hosts.expect(
-        problem: "the Swarm may run it only on n1, where its address cannot follow (a worker", on: "n2")
-      let update = "docker service update --no-resolve-image web"
-      try hosts.run("\(update) --replicas 2 --container-label-add vipd.address=10.0.10.48", on: "n2")
+      try hosts.run("docker node demote n1", on: "n2")
+      let file = Self.clusterFile.replacing("container: web", with: "service: web")
+        .replacing(", verify: {tcp: 80}, preempt: false", with: "")
+      try hosts.createService(file: file, options: "--cap-add NET_ADMIN", on: "n2")
+      try await hosts.expect(tracker: "web", on: "n1", isUp: false, saying: "no container here is named web")
+      try hosts.run(
+        "docker service create --no-resolve-image --name web --replicas 2 --publish mode=host,target=80,published=80 web",
+        on: "n2")
       try await hosts.expect("n1")
-      try await eventually(within: DockerEngine.patience, "a container without a health check is not called healthy") {
-        try hosts.status("n1").summary?.verdict.hasSuffix("is held (no health check)") == true
-      }
 
+      let update = "docker service update --no-resolve-image web"
       let task = "$(docker ps --quiet --filter is-task=true --filter name=web)"
       try await expectMove(among: hosts, isPlanned: true) { _ in
         try hosts.run("\(update) --force --update-delay 5s", on: "n2")

@@ -6,21 +6,32 @@ import TextOutput
 
 @testable import ClusterSupport
 
-/// vipd as a service of a real Docker Swarm: the command of the tutorial, and managers that come and go.
+/// vipd as a service of a real Docker Swarm: the example's stack, and managers that fail or leave.
 @Suite("vipd as a Swarm service", .secondTier, .runsClusters)
 struct SwarmServiceTests {
   private static let managers = ["n1", "n2", "n3"]
+  private static let fourManagers = managers + ["n4"]
+  private static let onManagers = "--constraint node.role==manager"
+  private static let options = "\(onManagers) --cap-add NET_ADMIN"
 
-  /// As in the tutorial.
-  private static let command = """
-    docker service create --detach --name vipd --mode global --constraint node.role==manager --network host \
-    --cap-add NET_ADMIN --mount type=bind,src=/var/run/docker.sock,dst=/var/run/docker.sock \
-    --secret vipd-key vipd --labels 10.0.10.48/24
-    """
+  /// A cluster file. Several dockerds on a busy machine may need seconds to respond.
+  private static func file(nodes: [String], check: String = "docker: {service: proxy}") -> String {
+    let entries = zip(nodes, 31...).map { name, number in "{name: \(name), address: 10.0.10.\(number)}" }
+    return """
+      cluster: swarm
+      nodes: [\(entries.joined(separator: ", "))]
+      trackers:
+        service: {\(check), timeout: 5s}
+        membership: {swarm: on}
+      virtual_routers:
+        - {name: ingress, vrid: 48, addresses: [10.0.10.48/24], track: [service, membership], connections: keep}
 
-  /// It only has the labels. The hosts themselves answer the clients.
+      """
+  }
+
+  /// It exists only for the tracker. The hosts themselves answer the clients.
   private static let proxy = """
-    docker service create --detach --name proxy --mode global --label vipd.address=10.0.10.48 --label vipd.connections=keep \
+    docker service create --detach --name proxy --mode global \
     --no-healthcheck --stop-grace-period 2s --entrypoint /bin/sleep vipd 9999
     """
 
@@ -33,13 +44,13 @@ struct SwarmServiceTests {
     "docker service create --detach --no-healthcheck --entrypoint /busybox --stop-grace-period 2s --restart-delay 1s"
     + " --mount type=bind,src=$(which busybox),dst=/busybox --replicas-max-per-node 1"
 
-  /// From the page about the service. They include the volume for the history.
+  /// From the documentation. They include the volume for the history.
   private static func strictOptions() throws -> String {
-    let page = try #require(try DocumentationPage.all().first { $0.name == "SwarmService.md" })
+    let page = try #require(try DocumentationPage.all().first { $0.name == "Processes.md" })
     return String(try #require(page.text.firstMatch(of: /(?s)(--read-only.*?)--mount type=bind/)).output.1)
   }
 
-  @Test("The tutorial's command keeps the address on a manager while managers come and go")
+  @Test("The service keeps the address on a manager while managers come and go")
   func life() async throws {
     let testbed = try Testbed(.lan(nodes: 4))
     defer { testbed.close() }
@@ -47,8 +58,9 @@ struct SwarmServiceTests {
     do {
       for node in ["n1", "n2", "n3"] { try await swarm.join(node) }
       try swarm.run(Self.proxy, on: "n1")
-      try swarm.run(Self.command, on: "n1")
-      try await swarm.holds("n1", nodes: ["n1", "n2", "n3"])
+      try swarm.createService(file: Self.file(nodes: Self.fourManagers), options: Self.options, on: "n1")
+      try await swarm.holds("n1", nodes: Self.fourManagers, on: Self.managers)
+      try await addFourthManager(swarm)
       try await swarm.expectReady(on: "n2")
       try expectHealthyStatus(swarm)
       try expectChecksCannotReadKey(swarm)
@@ -58,10 +70,9 @@ struct SwarmServiceTests {
 
       let client = try TrafficClient(
         from: testbed.client, to: "10.0.10.48", period: .milliseconds(10), deadline: .seconds(10))
-      try await addFourthManager(swarm)
       // The old holder serves until the next one takes over.
       try swarm.run("docker node demote n1", on: "n2")
-      try await swarm.holds("n2", nodes: ["n2", "n3", "n4"])
+      try await swarm.holds("n2", nodes: Self.fourManagers, on: ["n2", "n3", "n4"])
       let record = client.stop()
       // On a busy machine, another node may answer for a moment between the two.
       #expect(
@@ -74,14 +85,14 @@ struct SwarmServiceTests {
     }
   }
 
-  @Test("The stack file deploys vipd with a cluster file, also if the Swarm has its own network")
+  @Test("The stack file deploys and updates vipd's cluster file, also if the Swarm has its own network")
   func stack() async throws {
     let testbed = try Testbed(.lanAndSwarmNetwork(nodes: 2))
     defer { testbed.close() }
     let swarm = SwarmHosts(testbed)
     let file = """
       cluster: swarm-prod
-      nodes: swarm
+      nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
       trackers:
         engine: {process: dockerd, weight: 1}
         swarm: {swarm: on, weight: -100}
@@ -97,11 +108,12 @@ struct SwarmServiceTests {
       try testbed["n1"].write(file, toRun: "stack/vipd.yaml")
       try swarm.run(
         "cp \(SwarmHosts.root)/Packaging/examples/vipd-stack.yaml /run/stack/ && cd /run/stack"
-          + " && docker stack deploy --compose-file vipd-stack.yaml vipd", on: "n1")
+          + " && docker stack deploy --resolve-image never --compose-file vipd-stack.yaml vipd", on: "n1")
       try await swarm.holds("n1", nodes: ["n1", "n2"])
       let log = try swarm.run("docker logs $(docker ps --quiet --filter name=vipd_vipd) 2>&1", on: "n1")
       #expect(log.contains("tracker engine: sees only the processes of vipd's container"), "\(log)")
       try await explainsMissingContainers(swarm)
+      try await updateStack(swarm, from: file)
       // All managers lose power, and return. Docker starts vipd when the Swarm has a leader again.
       for node in ["n1", "n2"] { try swarm.cutPower(of: node) }
       for node in ["n1", "n2"] { try await swarm.restart(node) }
@@ -113,6 +125,20 @@ struct SwarmServiceTests {
     } catch {
       Issue.record(error, "\(swarm.logs)")
     }
+  }
+
+  /// Deploys an edited cluster file with the tutorial's command.
+  private func updateStack(_ swarm: SwarmHosts, from file: String) async throws {
+    try swarm.testbed["n1"].write(
+      file.replacing("vrid: 12,", with: "vrid: 12, interval: 2s,"), toRun: "stack/vipd.yaml")
+    let deploy = try DocumentationPage.block(of: "Container.md", with: "REVISION=")
+    try swarm.run("cd /run/stack && \(deploy)", on: "n1")
+    try await eventually(within: DockerEngine.patience, "Docker has replaced both containers") {
+      try swarm.run("docker service inspect --format '{{json .UpdateStatus}}' vipd_vipd", on: "n1").contains(
+        "update completed")
+    }
+    try await swarm.holds("n1", nodes: ["n1", "n2"])
+    #expect(try swarm.status("n1").virtualRouters.first?.interval == .seconds(2))
   }
 
   /// One tracker has a service that runs only on n1, and the other one lacks the name of the stack.
@@ -134,7 +160,7 @@ struct SwarmServiceTests {
 
   /// What the documentation's alias stands for.
   private static func vipctl() throws -> String {
-    let alias = try DocumentationPage.block(of: "SwarmService.md", with: "alias vipctl=")
+    let alias = try DocumentationPage.block(of: "Container.md", with: "alias vipctl=")
     return String(try #require(alias.firstMatch(of: /'(.*)'/)).output.1)
   }
 
@@ -145,12 +171,11 @@ struct SwarmServiceTests {
     let swarm = SwarmHosts(testbed)
     do {
       for node in Self.managers { try await swarm.join(node) }
-      try swarm.run(
-        Self.command.replacing("--cap-add NET_ADMIN", with: Self.strictOptions()) + " --interval 500ms",
-        on: "n1")
+      let options = try Self.strictOptions() + Self.onManagers
+      try swarm.createService(file: Self.file(nodes: Self.managers), options: options, on: "n1")
       try swarm.run(Self.proxy, on: "n1")
       try await swarm.holds("n1", nodes: Self.managers)
-      #expect(try swarm.status("n1").virtualRouters.first?.interval == .milliseconds(500))
+      try await swarm.expectReady()
 
       try await keepsConnection(swarm)
 
@@ -160,6 +185,7 @@ struct SwarmServiceTests {
       try await swarm.holds("n2", nodes: Self.managers, on: ["n2", "n3"])
       try swarm.run("docker node update --availability active n1", on: "n2")
       try await swarm.holds("n1", nodes: Self.managers)
+      try await swarm.expectReady()
       // Waits until each node has a new container.
       try swarm.run("docker service update --force vipd", on: "n2")
       let record = client.stop()
@@ -182,23 +208,17 @@ struct SwarmServiceTests {
     }
   }
 
-  @Test("The address in a service's label follows the service's healthy containers")
-  func labels() async throws {
+  @Test("The address follows a service's containers, also without a quorum")
+  func followsContainers() async throws {
     let testbed = try Testbed(.lan())
     defer { testbed.close() }
     let swarm = SwarmHosts(testbed)
     do {
       for node in ["n1", "n2", "n3"] { try await swarm.join(node) }
-      // The example's vipd. There are no images for its other services.
-      try swarm.run(
-        "sed 's/192.168.20/10.0.10/g; s/10.50-/10.48-/' \(SwarmHosts.root)/Packaging/examples/traefik-with-vipd-stack.yaml"
-          + " | docker stack deploy --resolve-image never --compose-file - web", on: "n1")
-      try await swarm.expect(
-        problem: "10.0.10.60 (web_traefik): no node holds it (n1, n2 and n3: no running container)")
-      try swarm.run("docker service rm web_traefik web_whoami", on: "n1")
+      let file = Self.file(nodes: Self.managers, check: "docker: {service: who}, weight: 0")
+      try swarm.createService(file: file, options: Self.options, on: "n1")
       try await deployServiceThatSeesClientAddress(swarm)
       try await pauseContainerOfHolder(swarm)
-      try await expectSecondServiceGetsOnlyFreeAddress(swarm)
       try await cutHolderOffFromSwarm(swarm)
       try await expectFailoverWithoutQuorum(swarm)
     } catch {
@@ -229,8 +249,8 @@ struct SwarmServiceTests {
   private func expectHealthyStatus(_ swarm: SwarmHosts) throws {
     let page = try swarm.run("docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl status", on: "n2")
     #expect(
-      page.contains("swarm: OK, 10.0.10.48 (proxy) is held (no health check)  (as n2 sees it)")
-        && page.contains("10.0.10.48  proxy  n1 "),
+      page.contains("swarm: OK, 10.0.10.48 passes its checks  (as n2 sees it)")
+        && page.contains("10.0.10.48  ingress  n1 "),
       "\(page)")
   }
 
@@ -253,23 +273,16 @@ struct SwarmServiceTests {
   private func expectDoctorFindsOverlappingNetwork(_ swarm: SwarmHosts) throws {
     // Docker's address pool includes this LAN, which is a problem only when a network uses it.
     let before = try swarm.run(Self.doctor, on: "n1")
-    #expect(
-      before.contains("vipd --labels 10.0.10.48/24: ") && !before.contains("which includes"), "\(before)")
+    #expect(before.contains("/etc/vipd/vipd.yaml: ") && !before.contains("which includes"), "\(before)")
     try swarm.run("docker network create --driver overlay --subnet 10.0.10.32/27 overlapping", on: "n1")
     #expect(try swarm.run(Self.doctor, on: "n1").contains("it uses 10.0.10.32/27, which includes 10.0.10.48"))
   }
 
   private func expectWrongCommandsAreRefused(_ swarm: SwarmHosts) throws {
     // Mistakes that would otherwise look like a working service.
-    let run =
-      "docker run --rm --network host --cap-add NET_ADMIN --volume /var/run/docker.sock:/var/run/docker.sock vipd"
-    for (address, reason) in [
-      ("10.0.10.40/24", "another vipd runs on this host (one service takes several addresses"),
-      ("10.0.11.39/24", "10.0.11.39/24: this host has no address in that network"),
-    ] {
-      let mistake = try swarm.testbed["n3"].run("sh", ["-c", "\(run) --labels \(address) 2>&1"])
-      #expect(mistake.status == .exited(78) && mistake.output.contains(reason), "\(mistake)")
-    }
+    let run = "docker run --rm --network host --cap-add NET_ADMIN --volume /run/vipd.yaml:/etc/vipd/vipd.yaml vipd"
+    let second = try swarm.testbed["n1"].run("sh", ["-c", "\(run) 2>&1"])
+    #expect(second.status == .exited(78) && second.output.contains("another vipd runs on this host"), "\(second)")
   }
 
   private func addFourthManager(_ swarm: SwarmHosts) async throws {
@@ -282,20 +295,20 @@ struct SwarmServiceTests {
     #expect(advice.contains("# on n4:\n        docker node ps --no-trunc"), "\(advice)")
     #expect(try swarm.run("docker node ps --no-trunc", on: "n4").contains("vipd."))
     try swarm.loadImage(on: "n4")
-    try await swarm.holds("n1", nodes: ["n1", "n2", "n3", "n4"])
+    try await swarm.holds("n1", nodes: Self.fourManagers)
   }
 
   private func stopEnginesUntilQuorumIsLost(_ swarm: SwarmHosts) async throws {
     // Its containers get SIGTERM, and no other dockerd can start one there.
     swarm.engines["n2"]?.process.terminate()
-    try await swarm.holds("n3", nodes: ["n2", "n3", "n4"], on: ["n3", "n4"])
-    // One of three managers is left. Without a quorum, vipd continues with the last list.
+    try await swarm.holds("n3", nodes: Self.fourManagers, on: ["n3", "n4"])
+    // One of three managers is left.
     swarm.engines["n4"]?.process.kill()
     try await swarm.engines["n4"]?.process.wait()
     try await eventually(within: DockerEngine.patience, "the Swarm has no leader") {
       (try? swarm.run("timeout 10 docker node ls", on: "n3")) == nil
     }
-    try await swarm.holds("n3", nodes: ["n2", "n3", "n4"], on: ["n3"])
+    try await swarm.holds("n3", nodes: Self.fourManagers, on: ["n3"])
   }
 
   private func expectHistoryOfEarlierContainers(_ swarm: SwarmHosts) throws {
@@ -303,7 +316,7 @@ struct SwarmServiceTests {
     let command = "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl history --details"
     let history = try swarm.run(command, on: "n1")
     #expect(
-      history.split(separator: "\n").count { $0.contains("  10.0.10.48: initialize → backup") } > 1, "\(history)")
+      history.split(separator: "\n").count { $0.contains("  ingress: initialize → backup") } > 1, "\(history)")
   }
 
   private func killAndRestartEngineOfHolder(_ swarm: SwarmHosts) async throws {
@@ -316,7 +329,7 @@ struct SwarmServiceTests {
 
   private func deployServiceThatSeesClientAddress(_ swarm: SwarmHosts) async throws {
     try swarm.run(
-      "\(Self.create) --name who --container-label vipd.address=10.0.10.48 --replicas 2 --constraint node.hostname!=n3"
+      "\(Self.create) --name who --replicas 2 --constraint node.hostname!=n3"
         + " --publish mode=host,target=7,published=7 vipd nc -ll -p 7 -e /busybox netstat -tn", on: "n1")
     try await swarm.expect("n1")
     let seen = try swarm.testbed.client.shell("sleep 1 | busybox nc 10.0.10.48 7")
@@ -329,22 +342,6 @@ struct SwarmServiceTests {
     try swarm.run("docker pause $(docker ps --quiet --filter name=who)", on: "n1")
     try await swarm.expect("n2")
     try swarm.run("docker unpause $(docker ps --quiet --filter name=who)", on: "n1")
-  }
-
-  private func expectSecondServiceGetsOnlyFreeAddress(_ swarm: SwarmHosts) async throws {
-    try swarm.run(
-      "\(Self.create) --name thief --label vipd.address=10.0.10.48,10.0.10.55 --constraint node.hostname==n3 vipd sleep 999",
-      on: "n1")
-    try await swarm.expect(problem: "service thief: 10.0.10.48 is refused: service who has it")
-    try await swarm.expect("n3", of: "10.0.10.55")
-    try swarm.run(
-      "docker service update --detach --constraint-rm node.hostname==n3 --constraint-add node.hostname==n2 thief",
-      on: "n1")
-    try await swarm.expect("n2", of: "10.0.10.55")
-    try swarm.run("docker service scale --detach thief=0", on: "n1")
-    try await swarm.expect(nil, of: "10.0.10.55")
-
-    try swarm.run("docker service rm thief", on: "n1")
   }
 
   private func cutHolderOffFromSwarm(_ swarm: SwarmHosts) async throws {

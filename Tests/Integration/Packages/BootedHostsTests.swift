@@ -92,6 +92,30 @@ struct BootedHostsTests {
     }
   }
 
+  @Test("If the new version rejects the file, both packages keep vipd running, and say to correct the file now")
+  func withdrawnKey() async throws {
+    try await withInstalledHosts(count: 1) { testbed, hosts, package in
+      let host = hosts[0]
+      // The host runs Debian, so it gets only the RPM's script. In an upgrade, rpm passes the argument 2.
+      let query = ["--query", "--queryformat", "%{POSTIN}", "--package", try Packages.find(".rpm")]
+      try host.write(testbed.client.run("rpm", query).output, to: "/tmp/post")
+      for upgrade in ["dpkg --install \(package)", "sh /tmp/post 2"] {
+        let pid = try host.unit("MainPID")
+        try host.write(Self.file + "labels: 10.0.10.77/24\n", to: "/etc/vipd/vipd.yaml")
+        let output = try host.must("sh", "-c", upgrade)
+        #expect(try host.unit("MainPID") == pid, "\(upgrade)")
+        #expect(output.contains("rejects /etc/vipd/vipd.yaml (vipctl check shows why)"), "\(output)")
+        #expect(output.contains("correct the file now, because a restarted helper or a reboot would fail"), "\(output)")
+        #expect(!output.contains("10.0.10.77") && !output.contains("unreadable"), "\(output)")
+
+        try host.write(Self.file, to: "/etc/vipd/vipd.yaml")
+        try host.must("sh", "-c", upgrade)
+        #expect(try host.unit("MainPID") != pid, "\(upgrade)")
+        try await isActive(host)
+      }
+    }
+  }
+
   @Test("The same package installs on Debian 13, where `vipctl init` leads to a healthy address")
   func debian13() async throws {
     try await Testbed.with(.lan(nodes: 1)) { testbed in

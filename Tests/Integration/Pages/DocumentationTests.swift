@@ -13,12 +13,15 @@ struct DocumentationTests {
     arguments: try DocumentationPage.all().filter { page in !page.commands.isEmpty && page.name != TraefikTests.tutorial
     })
   func commands(_ page: DocumentationPage) async throws {
-    let environment = try #require(page.environment.flatMap(PageReader.Environment.init))
-    try await Testbed.with(environment.layout) { testbed in
-      let reader = try PageReader(testbed, environment)
-      try await reader.prepare()
-      for command in page.commands { try await reader.type(command, of: page) }
+    // Each part of a page that names another environment gets new hosts.
+    let names = try page.commands.map { command in try #require(command.environment) }
+    for name in Set(names).sorted() {
+      let environment = try #require(PageReader.Environment(rawValue: name))
+      try await Testbed.with(environment.layout) { testbed in
+        let reader = try PageReader(testbed, environment)
+        try await reader.prepare()
+        for command in page.commands where command.environment == name { try await reader.type(command, of: page) }
+      }
     }
   }
-
 }

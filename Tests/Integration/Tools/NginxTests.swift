@@ -54,7 +54,7 @@ struct NginxTests {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
       try startNginx(on: node).terminate()  // writes the configuration
-      let page = try node.run("cat", ["\(Repository.root)/Packaging/Documentation/guides/SwarmService.md"]).output
+      let page = try node.run("cat", ["\(Repository.root)/Packaging/Documentation/tutorials/Container.md"]).output
       let command = try #require(page.firstMatch(of: /sh -c '(trap .+)'/)).output.1
         .replacing("nginx -", with: "nginx -e stderr -c /run/nginx/nginx.conf -")
       let proxy = try node.spawn("sh", ["-c", String(command)])

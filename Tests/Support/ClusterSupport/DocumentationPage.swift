@@ -11,14 +11,15 @@ struct DocumentationPage: Sendable, CustomTestStringConvertible {
     var text: String
     /// The expected lines. If the page shows none, any output is right.
     var output: [String]
+    /// What the page expects the reader to have, from the last comment such as `<!-- environment: swarm -->`.
+    var environment: String?
 
     /// Whether the command changes nothing, or waits for Docker to finish something, so that it can be repeated until the output matches.
     var isRepeatable: Bool {
       let questions = ["status", "check", "doctor", "history", "explain", "probe"].map { name in
         "vipctl \(name)"
       }
-      return (questions + ["curl ", "dig ", "docker volume rm", "docker service inspect"]).contains(
-        where: text.hasPrefix)
+      return (questions + ["curl ", "dig ", "docker volume rm"]).contains(where: text.hasPrefix)
     }
 
     /// Whether the next line of the page belongs to the command.
@@ -27,8 +28,6 @@ struct DocumentationPage: Sendable, CustomTestStringConvertible {
 
   var name: String
   var text: String
-  /// What the page expects the reader to have, from its comment `<!-- environment: swarm -->`.
-  var environment: String?
   var commands: [Command] = []
 
   var testDescription: String { name }
@@ -47,24 +46,27 @@ struct DocumentationPage: Sendable, CustomTestStringConvertible {
   init(name: String, text: String) {
     self.name = name
     self.text = text
-    environment = text.firstMatch(of: /<!-- environment: (\w+) -->/).map { String($0.output.1) }
+    var environment: String?
     var isConsole = false
     for (index, line) in text.split(separator: "\n", omittingEmptySubsequences: false).enumerated() {
       if line.hasPrefix("```") {
         isConsole = line == "```console"
       } else if isConsole {
-        read(String(line), index + 1)
+        read(String(line), index + 1, in: environment)
+      } else if let comment = line.firstMatch(of: /<!-- environment: (\w+) -->/) {
+        environment = String(comment.output.1)
       }
     }
   }
 
-  private mutating func read(_ line: String, _ number: Int) {
+  private mutating func read(_ line: String, _ number: Int, in environment: String?) {
     let last = commands.count - 1
     if commands.last?.continues == true {
       commands[last].text += "\n" + line
     } else if let prompt = line.prefixMatch(of: #/([a-z]+\d?)[$#] /#) {
       let text = String(line[prompt.range.upperBound...])
-      commands.append(Command(line: number, host: String(prompt.output.1), text: text, output: []))
+      commands.append(
+        Command(line: number, host: String(prompt.output.1), text: text, output: [], environment: environment))
     } else {
       commands[last].output.append(line)
     }

@@ -137,9 +137,7 @@ struct PageReader {
     case .managers: try await prepareManagers()
     case .keepalived: try await prepareKeepalived()
     case .nginx: try await prepareNginx()
-    case .swarm:
-      try await prepareSwarm()
-      try await prepareKeepalived()
+    case .swarm: try await prepareSwarm()
     case .compose: try await prepareCompose()
     }
   }
@@ -314,7 +312,7 @@ struct PageReader {
       services:
         traefik:
           image: traefik
-          ports: [{target: 80, published: 80, mode: host}]
+          ports: [{target: 80, published: 80, mode: host}, {target: 443, published: 443, mode: host}]
           deploy: {mode: global}
 
       """
@@ -325,16 +323,20 @@ struct PageReader {
         try run("curl --silent --fail --max-time 2 127.0.0.1/ping", on: node.name).status.isSuccess
       }
     }
-    // The reader adds the tutorial's lines with an editor.
-    let tutorial = "\(Repository.root)/Packaging/Documentation/tutorials/Swarm.md"
-    try require("grep -E '^    (labels|healthcheck):' \(tutorial) >>web.yaml", on: "swarm1")
+    try provideClone(on: "swarm1")
   }
 
-  /// Two hosts with Docker, on which dnsmasq stands in for Pi-hole, and the example's file on the first one.
+  /// The reader copies the examples from a clone of the repository.
+  private func provideClone(on host: String) throws {
+    try require(
+      "mkdir -p vipd/Packaging && cp -r \(Repository.root.shellWord)/Packaging/examples vipd/Packaging/", on: host)
+  }
+
+  /// Two hosts with Docker, on which dnsmasq stands in for Pi-hole.
   private func prepareCompose() async throws {
     let hosts = SwarmHosts(testbed)
     // The image gets the check that the page suggests for images without one.
-    let suggestion = try DocumentationPage.block(of: "Compose.md", with: "nslookup")
+    let suggestion = try DocumentationPage.block(of: "Container.md", with: "nslookup")
     let check = try #require(suggestion.firstMatch(of: /\[CMD, (.*)\]/)).output.1.split(separator: ", ")
     let image = """
       set -e; mkdir -p /run/dns/etc; cd /run/dns; cp /etc/passwd /etc/group etc/; cp "$(command -v dnsmasq)" .
@@ -351,6 +353,6 @@ struct PageReader {
         "docker", on: node.name,
         #"PATH=${PATH#*:}; if [ "$1" = compose ]; then shift; docker-compose "$@"; else docker "$@"; fi"#)
     }
-    try require("mkdir dns; cp \(Repository.root.shellWord)/Packaging/examples/compose.yaml dns/", on: "dns1")
+    try provideClone(on: "dns1")
   }
 }

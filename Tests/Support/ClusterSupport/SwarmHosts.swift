@@ -11,7 +11,6 @@ final class SwarmHosts {
   private var first = ""
   private var token = ""
 
-  /// As a label, it prefers n1, and then n2.
   static let address = "10.0.10.48"
 
   /// Stands in for a proxy: it answers with /www/index.html, and serves for a while after SIGTERM.
@@ -20,6 +19,7 @@ final class SwarmHosts {
     [ "$1" != healthcheck ] || exec /bin/busybox test ! -e /sick
     trap '/bin/busybox sleep 3; exit 0' TERM
     /bin/busybox httpd -f -p 80 -h /www &
+    /bin/busybox httpd -f -p 443 -h /www &
     wait
 
     """
@@ -70,6 +70,20 @@ final class SwarmHosts {
     try run("docker import --change \"$(\(settings))\" \(Self.root.shellWord)/.build/image/files.tar vipd", on: node)
   }
 
+  /// Creates the Swarm service `vipd` with a cluster file.
+  ///
+  /// - Parameter options: of `docker service create`. They must grant vipd's capabilities.
+  func createService(file: String, options: String, on manager: String) throws {
+    try testbed[manager].write(file, toRun: "vipd.yaml")
+    try run("docker config create vipd /run/vipd.yaml", on: manager)
+    let command = """
+      docker service create --detach --name vipd --mode global --network host \(options) \
+      --mount type=bind,src=/var/run/docker.sock,dst=/var/run/docker.sock --secret vipd-key \
+      --config source=vipd,target=/etc/vipd/vipd.yaml --no-resolve-image vipd
+      """
+    try run(command, on: manager)
+  }
+
   /// Kills everything at once. The disk remains.
   func cutPower(of name: String) throws {
     try testbed[name].killProcesses()
@@ -106,19 +120,21 @@ final class SwarmHosts {
     }
   }
 
-  /// Waits until only this node has an address.
-  func expect(_ holder: String?, of address: String = address) async throws {
-    try await eventually(within: DockerEngine.patience, "\(holder ?? "no node") holds \(address)") {
-      testbed.holders(of: address).map(\.name) == [holder].compactMap(\.self)
+  /// Waits until only this node has the address.
+  func expect(_ holder: String) async throws {
+    try await eventually(within: DockerEngine.patience, "\(holder) holds the address") {
+      testbed.holders(of: Self.address).map(\.name) == [holder]
     }
   }
 
-  /// Waits until a node reports a problem with this text.
-  func expect(problem text: String, on node: String = "n1") async throws {
-    var problems: [String] = []
-    try await eventually(within: DockerEngine.patience, "the status says '\(text)', not \(problems)") {
-      problems = (try? status(node))?.summary?.problems.map(\.description) ?? []
-      return problems.contains { $0.contains(text) }
+  /// Waits until a node's tracker has this result, and a detail that contains `text`.
+  func expect(tracker name: String, on node: String, isUp: Bool, saying text: String) async throws {
+    var detail = "nothing"
+    try await eventually(within: DockerEngine.patience, "\(name) on \(node) says '\(text)', not '\(detail)'") {
+      let trackers = (try? status(node))?.trackers ?? []
+      guard let tracker = trackers.first(where: { $0.name == name }) else { return false }
+      detail = tracker.detail
+      return tracker.up == isUp && detail.contains(text)
     }
   }
 

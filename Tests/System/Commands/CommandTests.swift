@@ -78,14 +78,13 @@ struct CommandTests {
     }
   }
 
-  @Test("An invalid option of vipd is a usage error")
-  func invalidOption() async throws {
+  @Test("A withdrawn option of vipd is a usage error that names its replacement")
+  func withdrawnOption() async throws {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
-      let node = testbed["n1"]
-      let usage = try node.run(Programs.beside("vipd"), ["--labels", "10.0.10.39/24", "--interval", "banana"])
-      #expect(usage.status == .exited(64) && usage.output.contains("'interval' must be"), "\(usage)")
-      let oldForm = try node.run(Programs.beside("vipd"), ["10.0.10.39/24", "proxy"])
-      #expect(oldForm.status == .exited(64) && oldForm.output.contains("vipd.address: ADDRESS"), "\(oldForm)")
+      for option in ["--labels", "--nodes", "--interval", "--listen"] {
+        let usage = try testbed["n1"].run(Programs.beside("vipd"), [option, "value"])
+        #expect(usage.status == .exited(64) && usage.output.contains("write a cluster file"), "\(usage)")
+      }
     }
   }
 

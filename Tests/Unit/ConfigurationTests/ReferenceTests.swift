@@ -30,7 +30,7 @@ struct ReferenceTests {
   func search() {
     #expect(reference.key(at: "virtual_routers.lease")?.example == "lease: off")
     #expect(reference.key(at: "lease") == nil && reference.paths(of: "lease") == ["virtual_routers.lease"])
-    #expect(reference.paths(of: "interval") == ["trackers.interval", "virtual_routers.interval", "labels.interval"])
+    #expect(reference.paths(of: "interval") == ["trackers.interval", "virtual_routers.interval"])
     #expect(reference.nearest(to: "trackers.http.bodi") == "trackers.http.body")
     #expect(reference.nearest(to: "leese") == "virtual_routers.lease")
     #expect(reference.key(at: "") == nil && reference.nearest(to: "zzzzzzzzzzzzzzz") == nil)

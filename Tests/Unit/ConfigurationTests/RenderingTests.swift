@@ -79,23 +79,16 @@ import TextOutput
     #expect(report(file).text().contains(words) == isShown)
   }
 
-  @Test("The withdrawn key `provisional_for` gets a hint to remove it")
-  func withdrawnKey() {
-    let text = report(clusterFile(routerKey: "provisional_for: 5s")).text()
-    #expect(text.contains("remove it: each takeover is final"))
-  }
-
   @Test(
-    "A key of quorum mode is an error, and only its former default may simply be deleted",
+    "A withdrawn key is an error that says what to write instead",
     arguments: [
-      ("when_cut_off: release", "Pacemaker"), ("when_cut_off: relaese", "Pacemaker"),
-      ("when_cut_off: keep", "delete this key"),
-      ("witness: true", "remove the whole node"), ("witness: false", "delete this key"),
+      (clusterFile(nodes: "nodes: swarm"), "a list of hosts"),
+      (clusterFile(more: "spread: true"), "'nodes' in each virtual router"),
+      (clusterFile(more: "spread: false"), "remove it"),
+      (clusterFile(more: "labels: 10.0.0.50/24"), "under 'virtual_routers'"),
     ])
-  func quorumMode(setting: String, advice: String) {
-    let nodes = "nodes: [{name: a, address: 10.0.0.1}, {name: b, address: 10.0.0.2, \(setting)}]"
-    let file = setting.hasPrefix("witness") ? clusterFile(nodes: nodes) : clusterFile(routerKey: setting)
-    #expect(diagnostics(of: file).map { $0.contains("error: quorum mode was withdrawn") } == [true])
+  func withdrawnKey(file: String, advice: String) {
+    #expect(diagnostics(of: file).map { $0.contains(/error: .* was withdrawn/) } == [true])
     #expect(hints(about: file).map { $0.contains(advice) } == [true])
   }
 

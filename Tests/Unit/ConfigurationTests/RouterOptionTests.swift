@@ -4,11 +4,10 @@ import Testing
 /// Keys of a virtual router that are wrong, or do not go together.
 @Suite struct RouterOptionTests {
   @Test(
-    "An invalid `verify` is reported, and the removed key `units` points to its replacement",
+    "An invalid `verify` is reported",
     arguments: [
       ("verify: {}", "one of 'tcp', 'http'"), ("verify: {tcp: 0}", "65535"),
       ("verify: {http: {url: 'http://a/', socket: /run/a}}", "remove 'socket'"),
-      ("units: [a.service]", "Run a service on the holder"),
     ])
   func message(keys: String, expected: String) {
     let text = """

@@ -7,7 +7,7 @@ import Repository
 import Testing
 import VRRP
 
-let exampleNames = ["swarm", "nginx-pair", "two-interfaces", "two-addresses", "kubernetes"]
+let exampleNames = ["swarm", "nginx-pair", "two-interfaces", "two-addresses", "kubernetes", "dns-pair"]
 
 func load(example name: String) throws -> ClusterFile.Outcome {
   try ClusterFile.load(path: "\(Repository.root)/Packaging/examples/\(name).yaml")

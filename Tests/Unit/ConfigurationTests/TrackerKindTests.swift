@@ -74,7 +74,8 @@ struct TrackerKindTests {
   func engine() throws {
     #expect(try kind("docker: on").kind == .docker(.init()))
     #expect(try kind("docker: /run/user/1000/docker.sock").kind == .docker(.init(socket: "/run/user/1000/docker.sock")))
-    #expect(try kind("docker: {service: proxy}").kind == .docker(.init(service: "proxy")))
+    #expect(try kind("docker: {service: proxy}").kind == .docker(.init(workload: .service("proxy"))))
+    #expect(try kind("docker: {container: web-proxy-1}").kind == .docker(.init(workload: .container("web-proxy-1"))))
   }
 
   @Test("swarm: takes `on` or a mapping, with a default interval of 5 s")
@@ -134,6 +135,11 @@ struct TrackerKindTests {
       Case(
         withTracker("docker: maybe"),
         "7:13: error: 'docker' must be 'on' or the path of Docker's socket, not 'maybe'"),
+      Case(
+        withTracker("docker: {service: a, container: b}"), "7:26: error: 'container' cannot be combined with 'service'"),
+      Case(
+        withTracker("docker: {container: 'a|b'}"),
+        "7:25: error: 'container' must be a container's name, as shown by docker ps, not 'a|b'"),
       Case(
         withTracker("docker: {service: 'a b'}"),
         "7:23: error: 'service' must be up to 64 letters, digits, '.', '_', and '-', not 'a b'"),

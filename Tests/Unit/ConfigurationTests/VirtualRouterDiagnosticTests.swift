@@ -160,7 +160,6 @@ private func many(_ count: Int) -> String {
       Case(
         clusterFile(routerKey: "transport: broadcast"),
         "13:16: error: 'transport' must be 'unicast' or 'multicast', not 'broadcast'"),
-      Case(clusterFile(routerKey: "one_way: hold"), "13:5: error: unknown key 'one_way'"),
       Case(clusterFile(routerKey: "lease: no"), "13:12: error: 'lease' must be 'on' or 'off', not 'no'"),
     ])
   func otherKeys(_ example: Case) {

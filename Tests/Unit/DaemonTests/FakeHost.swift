@@ -291,10 +291,7 @@ final class Harness: Sendable {
     watchdog: Watchdog? = nil, beforeStart: (FakeHost) -> Void = { _ in },
     adjust: (inout RunningNode.Setup) throws -> Void = { _ in }
   ) throws {
-    var template = Array("/tmp/vipd-bench-XXXXXX".utf8CString)
-    close(mkstemp(&template))
-    file = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
-    Self.write(text, to: file)
+    file = Self.temporaryFile(text)
     host = FakeHost(interfaces)
     beforeStart(host)
     loop = try EpollLoop()
@@ -320,6 +317,15 @@ final class Harness: Sendable {
   }
 
   deinit { unlink(file) }
+
+  /// Writes a new file, and returns its path. The caller removes it.
+  static func temporaryFile(_ text: String) -> String {
+    var template = Array("/tmp/vipd-bench-XXXXXX".utf8CString)
+    close(mkstemp(&template))
+    let path = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
+    write(text, to: path)
+    return path
+  }
 
   /// A helper on a thread of this process.
   static func startHelper(_ kind: HelperKind, _ source: ClusterSource) -> CInt {

@@ -157,14 +157,15 @@ struct HookTests {
 
   @Test("A helper runs only what its own cluster file has for it, whatever vipd asks", arguments: HelperKind.allCases)
   func refusal(_ kind: HelperKind) async throws {
-    @Sendable func file(_ program: String) -> ClusterSource {
-      ClusterSource(
-        name: "/bin/sh", text: Harness.clusterFile(keys: ["track: [a]"], more: "trackers: {a: {script: [\(program)]}}"))
+    func text(_ program: String) -> String {
+      Harness.clusterFile(keys: ["track: [a]"], more: "trackers: {a: {script: [\(program)]}}")
     }
-    let link = HelperLink(kind, logger: .init(label: "link")) { Harness.startHelper($0, file("/bin/true")) }
+    let path = Harness.temporaryFile(text("/bin/true"))
+    defer { unlink(path) }
+    let link = HelperLink(kind, logger: .init(label: "link")) { Harness.startHelper($0, ClusterSource(file: path)) }
     let hasRun = Mutex<[String: Bool]>([:])
     for program in ["/bin/true", "/bin/false"] {
-      let digest = try file(program).outcome().get().trackers[0].digest
+      let digest = try ClusterFile.parse(text: text(program), fileName: path).get().trackers[0].digest
       link.start(program, .tracker(digest: digest, wasUp: nil, mesh: nil)) { result in
         hasRun.withLock { $0[program] = if case .tracker = result { true } else { false } }
       }
@@ -172,23 +173,6 @@ struct HookTests {
     try await eventually("both are answered") { hasRun.withLock { $0.count == 2 } }
     #expect(hasRun.withLock { $0 } == ["/bin/true": kind == .checks, "/bin/false": false])
     await link.finish()
-  }
-
-  @Test("Other managers of the Swarm neither apply an edit on disk, nor hide that it was rejected")
-  func managersReuseText() async throws {
-    let harness = try Harness()
-    let digest = await harness.runningNode.status().configuration?.digest
-    harness.rewriteFile(Harness.clusterFile(keys: ["prempt: false"]))
-    await harness.runningNode.requestReload()
-    harness.rewriteFile(Harness.clusterFile(addresses: "[10.0.0.8/24]"))
-    await harness.runningNode.requestReload(for: .managers)
-    let file = try #require(await harness.runningNode.status().configuration)
-    #expect(file.digest == digest && file.rejected != nil)
-
-    await harness.runningNode.requestReload()
-    let reloaded = try #require(await harness.runningNode.status().configuration)
-    #expect(reloaded.digest != digest && reloaded.rejected == nil)
-    try await harness.endAndWait()
   }
 
   @Test("The history keeps the last 1,000 transitions, also on disk")

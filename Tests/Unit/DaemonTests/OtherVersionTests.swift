@@ -10,7 +10,7 @@ import VRRP
 @testable import Daemon
 
 /// What neighboring versions of vipd exchange on one host: the state file, and the messages to and from helpers. The
-/// texts here are valid in version 0.6, and must never be changed to make a test pass.
+/// texts here are valid in version 0.8, and must never be changed to make a test pass.
 @Suite("Other versions on this host", .usesRealTime)
 struct OtherVersionTests {
   private func read(_ text: String) -> (state: SavedState, losses: [String]) { SavedState.read(Array(text.utf8)[...]) }
@@ -41,14 +41,6 @@ struct OtherVersionTests {
     #expect(state.members?.isComplete == true && state.members?.pinned?.map(\.rawValue) == [12])
   }
 
-  @Test("A state file with the voters of 0.6 loses nothing")
-  func stateFileWithVoters() {
-    let voters = #"[12,{"lists":[[{"node":"n1","address":"10.0.10.31"}]]}]"#
-    let (state, losses) = read(#"{"members":{"isComplete":true,"chosen":[12],"voters":\#(voters)}}"#)
-    #expect(losses == [])
-    #expect(state.members?.pinned?.map(\.rawValue) == [12])
-  }
-
   @Test("A part of the state file that cannot be read is reported, and the others stay")
   func damagedStateFile() {
     let (state, losses) = read(#"{"node":"web1","drain":"soon","members":{"isComplete":true,"chosen":7}}"#)
@@ -60,7 +52,7 @@ struct OtherVersionTests {
   @Test(
     "Jobs are understood, also with unknown properties",
     arguments: [
-      #"{"tracker":{"digest":"a1","new":1}}"#, #"{"swarm":{}}"#, #"{"mesh":{"new":1}}"#,
+      #"{"tracker":{"digest":"a1","new":1}}"#, #"{"mesh":{"new":1}}"#,
       #"{"follow":{"_0":{"virtualRouter":"r","digest":"a1","node":"n1","role":"active","from":"backup","priority":1,"reason":"","#
         + #""isLeaving":false,"isDone":false,"controlSocket":"/s","new":1}}}"#,
     ])
@@ -85,7 +77,7 @@ struct OtherVersionTests {
     let channel = JobChannel<[String: [String: Int]], Job.Result>(
       Harness.startHelper(.checks, ClusterSource(file: "/nonexistent")))
     var failures: [String] = []
-    for job in ["new", "swarm"] { channel.send(JobMessage(id: job, serial: 1, content: [job: [:]])) }
+    for job in ["new", "mesh"] { channel.send(JobMessage(id: job, serial: 1, content: [job: [:]])) }
     while failures.count < 2 {
       switch channel.receive(until: .now() + .seconds(30)) {
       case .message(let message): if case .failed(let text)? = message.content { failures.append(text) }

@@ -28,10 +28,11 @@ import Testing
   /// Reading /proc/self/mem at offset 0 fails with EIO.
   @Test("An I/O error is not a mistake in the configuration", arguments: [("/proc/self/mem", false), ("/etc", true)])
   func classification(path: String, isMistake: Bool) {
-    let signed = ClusterSource(name: "file", text: Harness.clusterFile(more: "signing: {keys: {1: {file: \(path)}}}"))
+    let signed = Harness.temporaryFile(Harness.clusterFile(more: "signing: {keys: {1: {file: \(path)}}}"))
+    defer { unlink(signed) }
     let failures = [
       #expect(throws: LoadFailure.self) { try LoadedConfiguration(ClusterSource(file: path)) },
-      #expect(throws: LoadFailure.self) { try LoadedConfiguration(signed) },
+      #expect(throws: LoadFailure.self) { try LoadedConfiguration(ClusterSource(file: signed)) },
       #expect(throws: LoadFailure.self) { try KeyFile(paths: [path], startsAsRoot: false).read() },
     ]
     #expect(failures.map { $0?.isMistake } == [isMistake, isMistake, isMistake])
@@ -61,7 +62,7 @@ import Testing
     let harness = try Harness(
       Harness.clusterFile(more: "signing: {keys: {1: {file: \(signingKey)}}}"),
       adjust: { setup in
-        setup.source = ClusterSource(file: setup.source.name, keyPaths: [clusterKey])
+        setup.source = ClusterSource(file: setup.source.path, keyPaths: [clusterKey])
         setup.configuration = try LoadedConfiguration(setup.source)
       })
     let node = harness.runningNode

@@ -1,6 +1,5 @@
 // Where a Swarm wants a service, and where it may put it.
 
-import ProblemTypes
 import Testing
 
 @testable import Docker
@@ -55,43 +54,16 @@ struct SwarmPlacementTests {
     #expect(ServicePlacement(missing: "web_traefik", among: ["web_whoami", name]) == .noSuchService(similar: name))
   }
 
-  private func risk(
-    replicas: Int? = 1, constraints: [String] = [], maxPerNode: Int = 0, onContainer: Bool = false,
-    nodes: Set<String> = ["manager"]
-  ) throws -> Problem? {
-    let list = """
-      [{"ID":"1","Spec":{"Availability":"active","Labels":{"Edge":"yes"}},"Description":{"Hostname":"manager"},"ManagerStatus":{}},
-       {"ID":"2","Spec":{"Availability":"active"},"Description":{"Hostname":"worker"},"Status":{"Addr":"10.0.0.2"}}]
-      """
-    let template = SwarmService.TaskTemplate(
-      containerSpec: .init(labels: onContainer ? ["vipd.address": "10.0.0.9"] : [:]),
-      placement: .init(constraints: constraints, maxReplicas: maxPerNode))
-    let spec = SwarmService.Spec(
-      name: "web", taskTemplate: template, mode: .init(replicated: .init(replicas: replicas)))
-    let swarmNodes = try DockerJSON.decode([SwarmNode].self, from: list.utf8)
-    return PlacementRisk(service: SwarmService(id: "web", spec: spec), swarmNodes: swarmNodes, vipdNodes: nodes).problem
-  }
-
-  @Test("There is a warning if all replicas can end up on a worker that is not a node")
-  func outsider() throws {
-    #expect(try risk()?.text == "service web: the Swarm may run it only on worker, where its address cannot follow")
-    #expect(try risk(replicas: 2) != nil)
-    #expect(try risk(replicas: nil, constraints: ["node.role==worker"]) != nil)
-    #expect(try risk(replicas: 2, maxPerNode: 1) == nil)
-    #expect(try risk(replicas: nil) == nil)
-  }
-
   @Test(
-    "A constraint that excludes the worker ends the warning",
+    "A constraint selects the nodes that meet it",
     arguments: ["node.role == manager", "node.hostname!=worker", "node.labels.Edge == YES", "node.id==1"])
   func constraints(constraint: String) throws {
-    #expect(try risk(constraints: [constraint]) == nil)
-  }
-
-  @Test("A worker that is a node needs the label on the container")
-  func workerAsNode() throws {
-    let nodes: Set = ["manager", "10.0.0.2"]
-    #expect(try risk(nodes: nodes)?.fix.advice?.hasPrefix("a worker sees only the labels of containers") == true)
-    #expect(try risk(onContainer: true, nodes: nodes) == nil)
+    let list = """
+      [{"ID":"1","Spec":{"Availability":"active","Labels":{"Edge":"yes"}},"Description":{"Hostname":"manager"},"ManagerStatus":{}},
+       {"ID":"2","Spec":{"Availability":"active"},"Description":{"Hostname":"worker"}}]
+      """
+    let template = SwarmService.TaskTemplate(placement: .init(constraints: [constraint]))
+    let service = SwarmService(id: "web", spec: .init(name: "web", taskTemplate: template))
+    #expect(try DockerJSON.decode([SwarmNode].self, from: list.utf8).map(service.mayRun) == [true, false])
   }
 }

@@ -22,7 +22,7 @@ struct EngineTrackerTests {
   }
 
   private func docker(_ directory: TemporaryDirectory, service: String? = nil) -> ClusterConfiguration.TrackerKind {
-    .docker(.init(socket: "\(directory.path)/\(Self.socket)", service: service))
+    .docker(.init(socket: "\(directory.path)/\(Self.socket)", workload: service.map { .service($0) }))
   }
 
   private func swarm(_ directory: TemporaryDirectory, gracePeriod: Duration = .seconds(30))
@@ -149,7 +149,7 @@ struct EngineTrackerTests {
     // The server closes the connection after the ping, so a check of a service never passes.
     let server = try await engine(directory) { _ in .untilTheEnd("OK") }
     let check = ClusterConfiguration.DockerCheck(
-      socket: "\(directory.path)/\(Self.socket)", service: hasWorked ? nil : "proxy")
+      socket: "\(directory.path)/\(Self.socket)", workload: hasWorked ? nil : .service("proxy"))
     var probe = DockerProbe(check, timeout: .seconds(60), table: try processes(directory))
     let first = await probe.check()
     #expect(first.verdict == (hasWorked ? .success : .failure))
@@ -175,7 +175,7 @@ struct EngineTrackerTests {
     await #expect(throws: ConnectionFailure.endedEarly) {
       try await request.ask(within: .seconds(60), over: connection)
     }
-    var events = EngineEvents(of: engine, about: .nothing)
+    var events = EngineEvents(of: engine, about: nil)
     events.renew(isHealthy: true)
     #expect(events.watch == nil)
     #expect(server.requests.map(\.target) == ["/_ping"])
@@ -272,16 +272,40 @@ struct EngineTrackerTests {
     try await server.close()
   }
 
-  @Test("docker with a service: only a host outside a Swarm is pointed to labels", arguments: ["inactive", "active"])
+  @Test(
+    "docker with a service: only a host outside a Swarm is pointed to `container`", arguments: ["inactive", "active"])
   func serviceWithoutSwarm(state: String) async throws {
     let directory = try TemporaryDirectory()
     let server = try await engine(directory) { _ in .answer(200, Self.info(state, control: false)) }
     let swarm = SwarmClient(Engine(socket: "\(directory.path)/\(Self.socket)"))
-    var judge = ServiceJudge(of: "dns")
+    var judge = ServiceJudge(of: .service("dns"))
     let health = judge.health(isInMesh: false, placement: try await swarm.placement(of: "dns"))
     #expect(health.state == .failed)
-    #expect(health.detail.contains("not in a Swarm (for other containers, use the label") == (state == "inactive"))
+    #expect(health.detail.contains("not in a Swarm (for other containers, use `container`") == (state == "inactive"))
     try await server.close()
+  }
+
+  @Test(
+    "docker with a container: only the exact name counts, and the Swarm is never asked",
+    arguments: [
+      ("web.1", "running", "Up", "web.1 runs here: Up"),
+      ("web.1", "running", "Up (healthy)", "web.1 runs here: Up (healthy)"),
+      ("web.1", "running", "Up (unhealthy)", "web.1 is not healthy here: Up (unhealthy)"),
+      ("web.1", "running", "Up (health: starting)", "web.1 is not healthy here: Up (health: starting)"),
+      ("web.1", "paused", "Up (Paused)", "web.1 is not running here: Up (Paused)"),
+      ("web-1", "running", "Up", "no container here is named web.1"),
+    ])
+  func container(name: String, state: String, status: String, detail: String) async throws {
+    let directory = try TemporaryDirectory()
+    let list = #"[{"Id":"only-container","Names":["/\#(name)"],"State":"\#(state)","Status":"\#(status)"}]"#
+    let server = try await engine(directory) { .answer(200, $0.hasPrefix("/containers/json") ? list : "") }
+    let check = ClusterConfiguration.DockerCheck(
+      socket: "\(directory.path)/\(Self.socket)", workload: .container("web.1"))
+    let report = try await firstReport(.docker(check))
+    #expect(report.detail == detail && report.isUp == detail.contains("runs here"))
+    #expect(server.requests.allSatisfy { $0.target.contains(#/^/(_ping|containers|events)/#) })
+    try await server.close()
+    #expect(try await firstReport(.docker(check)).isUp == false)
   }
 
   // MARK: Swarm

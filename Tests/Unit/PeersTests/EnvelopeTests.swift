@@ -103,8 +103,8 @@ struct EnvelopeTests {
     #expect(PeerMessage.bodies(of: Self.hello()) == [Self.bytes(expected)])
   }
 
-  @Test("A hello of vipd 0.6 is understood, although its networks have a field that is now reserved")
-  func helloWithReservedField() {
+  @Test("A hello with an unknown field is understood")
+  func helloWithUnknownField() {
     let body = """
       2237 0801 1801 2802 310300000000000000 3a06020000000001 4210fe800000000000000000000000000031
            4a08 0d0000000a 10904e 5004 5801
@@ -174,15 +174,15 @@ struct EnvelopeTests {
       (contents + [list.encoded]).allSatisfy { Envelope.seal($0, from: Self.sender, with: Self.key).count <= 1232 })
   }
 
-  @Test("A ballot of vipd 0.6 is ignored, and does not count as rejected, unlike a damaged one")
-  func ballot() {
+  @Test("An unknown message is ignored, and does not count as rejected, unlike a damaged one")
+  func unknownMessage() {
     var inbox = Inbox()
     inbox.use(ClusterKeys(Self.clusterKey), ownAddresses: [Self.key.receiver])
-    let ballot = PeerMessage.encode(Self.bytes("3a02 0801"), stamp: .init(incarnation: 1, microseconds: 2), echo: nil)
-    var sealed = Envelope.seal(ballot, from: Self.sender, with: Self.key)
+    let message = PeerMessage.encode(Self.bytes("3a02 0801"), stamp: .init(incarnation: 1, microseconds: 2), echo: nil)
+    var sealed = Envelope.seal(message, from: Self.sender, with: Self.key)
     for rejected in [0, 1] {
       let verdict = inbox.open(ReceivedEnvelope(sealed, from: .udp, interfaceIndex: 2), at: Instant(sinceBoot: .zero))
-      if case .authentic = verdict { Issue.record("the ballot was delivered") }
+      if case .authentic = verdict { Issue.record("the message was delivered") }
       #expect(inbox.rejected == rejected)
       sealed[sealed.count - 1] ^= 1
     }

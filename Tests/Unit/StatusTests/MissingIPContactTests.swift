@@ -20,9 +20,6 @@ struct MissingIPContactTests {
       testDescription: "the standby", reports: [(1, 2, .isolatedPeer), (2, 2, .noIPContact)], blame: "swarm2 is likely",
       isRefused: true),
     Row(
-      testDescription: "a standby with 0.7", reports: [(1, 2, .isolatedPeer), (2, 2, .oneWay)],
-      blame: "swarm2 is likely", isRefused: true),
-    Row(
       testDescription: "only this link", reports: [(1, 2, .isolatedPeer), (2, 2, .isolatedPeer)], blame: "either node",
       isRefused: true),
     Row(
@@ -39,7 +36,7 @@ struct MissingIPContactTests {
       testDescription: "all nodes", reports: [(1, 2, .noIPContact), (1, 3, .noIPContact)], blame: "either side",
       isRefused: false),
     Row(
-      testDescription: "0.7 misses only VRRP", reports: [(2, 2, .oneWay)], blame: "does not receive", isRefused: false),
+      testDescription: "only VRRP is lost", reports: [(2, 2, .oneWay)], blame: "does not receive", isRefused: false),
   ]
 
   @Test("There is one problem, which names the likely node", arguments: rows)

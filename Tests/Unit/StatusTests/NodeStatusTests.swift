@@ -64,7 +64,7 @@ import TextOutput
     #expect(nullKeys(of: lists.peers[0]) == ["interval_seconds", "last_heard_seconds"])
   }
 
-  @Test("A tracker in a node's report has the key never_passed, which vipctl 0.6 requires")
+  @Test("A tracker in a node's report has the key never_passed, which vipctl 0.8 requires")
   func writesNeverPassed() throws {
     let text = try JSON.line(ReportStatus.Tracker(name: "proxy", isUp: true, detail: nil))
     #expect(text == #"{"name":"proxy","never_passed":false,"up":true}"#)

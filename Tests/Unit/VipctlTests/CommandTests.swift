@@ -95,34 +95,6 @@ import TextOutput
     }
   }
 
-  @Test("Without a Swarm and without vipd, the doctor does not say that `nodes: swarm` is an error in the file")
-  func examinesASwarmFile() async throws {
-    let directory = TemporaryDirectory()
-    let path = directory.path + "/vipd.yaml"
-    defer { unlink(directory.path + "/vipd.yaml") }
-    let file = try #require(fopen(path, "w"))
-    fputs(DaemonArguments(ranges: ["192.0.2.39/24"])?.fileText ?? "", file)
-    fclose(file)
-    let run = try await vipctl("doctor", "--listen", "0", "--config", path, "--control", "/nonexistent/vipd.sock")
-    #expect(run.code == 3 && run.output.contains("this host is not a manager of a Docker Swarm"), "\(run)")
-  }
-
-  @Test("Managers are read from Docker's list as vipd does: by address and labels, and without workers")
-  func readsManagers() throws {
-    let text = """
-      [{"ID": "a", "CreatedAt": "2026", "Spec": {"Labels": {"vipd.order": "2"}, "Availability": "active"},
-        "Description": {"Hostname": "one.example.org"}, "ManagerStatus": {"Addr": "[fd00::1]:2377"}},
-       {"ID": "b", "CreatedAt": "2027", "Spec": {"Labels": {"vipd.address": "10.0.0.2"}},
-        "Description": {"Hostname": "two"}, "ManagerStatus": {"Addr": "192.0.2.2:2377", "Leader": true}},
-       {"ID": "c", "Spec": {}, "Description": {"Hostname": "worker"}}]
-      """
-    #expect(
-      try DockerJSON.decode([SwarmNode].self, from: text.utf8).map(SwarmManager.init) == [
-        SwarmManager(id: "a", hostName: "one", address: "fd00::1", order: 2, joined: "2026"),
-        SwarmManager(id: "b", hostName: "two", address: "10.0.0.2", joined: "2027"), nil,
-      ])
-  }
-
   @Test func saysWhyTheDaemonCannotBeReached() async throws {
     let missing = try await vipctl("status", "--control", "/nonexistent/vipd.sock")
     #expect(missing.code == 1)

@@ -48,20 +48,12 @@ private struct ConfigurationSummary {
   let style: TextStyle
 
   var paragraphs: [String] {
-    [nodes] + cluster.virtualRouters.map(virtualRouter) + labels + alerts + keepalivedLeftovers
+    [nodes] + cluster.virtualRouters.map(virtualRouter) + alerts + keepalivedLeftovers
   }
 
   private var alerts: [String] {
     guard !cluster.alerts.isEmpty else { return [] }
     return [style("alerts", .bold) + ": changes of the status go to \(cluster.alerts.map(\.destination).inWords)"]
-  }
-
-  private var labels: [String] {
-    guard let ranges = cluster.labels?.ranges.map(\.description) else { return [] }
-    return [
-      style("labels", .bold) + ": \(ranges.joined(separator: ", "))\n"
-        + "  a service gets these addresses with the label \(LabeledService.addressLabel)"
-    ]
   }
 
   /// Settings that `vipctl convert` writes only so that vipd and keepalived can share an election.
@@ -254,8 +246,8 @@ extension ClusterConfiguration.Tracker {
     case .file(let check): return (check.holdsWeight ? "the number in " : "file ") + check.path + thresholds
     case .interface(let name): return "carrier of \(name)\(thresholds)"
     case .docker(let check):
-      let service = check.service.map { " and its service \($0)" } ?? ""
-      return "Docker\(service) \(timing)\(thresholds)"
+      let workload = check.workload.map { " and its \($0)" } ?? ""
+      return "Docker\(workload) \(timing)\(thresholds)"
     case .swarm: return "the Swarm's quorum \(timing)\(thresholds)"
     }
   }

@@ -38,7 +38,6 @@ struct ClusterChecks {
     checkVirtualAddresses()
     checkRouterNames()
     checkVRIDs()
-    diagnostics.add(LabelChecks.diagnostics(in: cluster, root: root))
     for (router, yaml) in zip(cluster.virtualRouters, routerEntries) {
       diagnostics.add(VirtualRouterChecks.diagnostics(of: router, at: yaml, in: cluster))
     }

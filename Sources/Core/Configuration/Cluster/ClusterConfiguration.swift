@@ -12,14 +12,8 @@ public struct ClusterConfiguration: Sendable, Hashable {
   public var nodes: [NodeEntry]
   /// The health checks, in the file's order. Names are unique.
   public var trackers: [Tracker]
-  /// The virtual routers, in the file's order: at least one, unless there are ``labels``. Names, VRIDs and addresses
-  /// are unique.
+  /// The virtual routers, in the file's order: at least one. Names, VRIDs and addresses are unique.
   public var virtualRouters: [VirtualRouterEntry]
-  /// Whether the virtual routers prefer different nodes. The order of their `candidates` already reflects that.
-  public var spreads = false
-  /// The addresses that Docker's services and containers may ask for; nil for none. ``LabelTable`` adds their virtual
-  /// routers.
-  public var labels: Labels?
   /// The programs and requests that get the cluster's status. Their roles, nodes, and retries are not used.
   public var alerts: [Program] = []
   /// How advertisements are signed; nil if the file has no `signing`.

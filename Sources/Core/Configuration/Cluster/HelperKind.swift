@@ -52,7 +52,6 @@ extension ClusterConfiguration {
     var helpers = Set(programs.map(HelperKind.init(for:)))
     helpers.formUnion(trackers.filter { tracked.contains($0.name.rawValue) }.map(HelperKind.init(for:)))
     if entries.contains(where: { $0.verify != nil }) { helpers.insert(.checks) }
-    if labels != nil { helpers.formUnion([.checks, .docker]) }
     return helpers
   }
 }

@@ -34,10 +34,6 @@ extension ClusterConfiguration {
     )
   }
 
-  /// The addresses, by node name, of the nodes that exchange messages even without a common virtual router. With
-  /// `labels`, these are all nodes: a node that sees no label may have no virtual router, but must not look dead.
-  public var permanentMembers: [String: [IPAddress]] { labels == nil ? [:] : firstAddresses(of: nodes) }
-
   /// Each node's first address of each family, by the node's name.
   private func firstAddresses(of nodes: [NodeEntry]) -> [String: [IPAddress]] {
     nodes.reduce(into: [:]) { addresses, node in

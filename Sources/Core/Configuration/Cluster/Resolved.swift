@@ -13,9 +13,9 @@ extension ClusterConfiguration {
       let addresses = nodes[index].addresses
       cluster.nodes[index].addresses = IPFamily.allCases.flatMap { family in addresses.filter { $0.family == family } }
     }
-    for (index, candidates) in resolvedCandidates.enumerated() {
+    for index in virtualRouters.indices {
       var router = virtualRouters[index]
-      router.candidates = candidates
+      router.candidates = resolvedCandidates(of: router)
       // The default weight depends on whether a tracker is `primary`, so that is resolved first.
       router.trackers = router.trackers.map { resolve($0.tracker, automaticWeight: 0) }
       let automaticWeight = router.automaticWeight
@@ -39,16 +39,10 @@ extension ClusterConfiguration {
       isPrimary: isPrimary)
   }
 
-  /// The members of each virtual router, with their priorities.
-  private var resolvedCandidates: [[Participant]] {
-    let routersWithoutList = virtualRouters.count { $0.candidates.isEmpty }
-    var orders = ArraySlice(spread(0..<routersWithoutList, over: nodes))
-    return virtualRouters.map { router in
-      guard router.candidates.isEmpty else {
-        return PriorityRules.candidates(router.candidates.compactMap { node(named: $0.node) })
-      }
-      return spreads ? PriorityRules.candidates(orders.removeFirst()) : defaultCandidates
-    }
+  /// The members of a virtual router, with their priorities.
+  private func resolvedCandidates(of router: VirtualRouterEntry) -> [Participant] {
+    if router.candidates.isEmpty { return defaultCandidates }
+    return PriorityRules.candidates(participants(in: router))
   }
 
   /// The members of a virtual router without its own list of `nodes`.
@@ -67,7 +61,7 @@ extension ClusterConfiguration {
   }
 
   /// The first address of an IPv6 list is link-local (RFC 9568 §5.2.9): the file's own, or one derived from the VRID.
-  static func withLinkLocalFirst(_ addresses: [VirtualAddress], vrid: VRID) -> [VirtualAddress] {
+  private static func withLinkLocalFirst(_ addresses: [VirtualAddress], vrid: VRID) -> [VirtualAddress] {
     let ipv6 = addresses.filter { $0.address.family == .ipv6 }
     guard !ipv6.isEmpty else { return addresses }
     let ipv4 = addresses.filter { $0.address.family == .ipv4 }

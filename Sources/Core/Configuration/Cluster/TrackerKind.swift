@@ -158,12 +158,44 @@ extension ClusterConfiguration {
     }
   }
 
-  /// Succeeds if Docker responds. With a service, one of its containers must run on the node.
+  /// Succeeds if Docker responds, and the workload has a healthy container on the node.
   public struct DockerCheck: Sendable, Hashable {
     public var socket = Self.standardSocket
-    public var service: String?
+    /// Nil if Docker only has to respond.
+    public var workload: DockerWorkload?
 
     public static let standardSocket = "/run/docker.sock"
+
+    /// The workload's name if it is a Swarm service.
+    public var service: String? {
+      if case .service(let name) = workload { name } else { nil }
+    }
+
+    /// The workload's name if it is a single container.
+    public var container: String? {
+      if case .container(let name) = workload { name } else { nil }
+    }
+  }
+
+  /// What a `docker` tracker requires on the node.
+  public enum DockerWorkload: Sendable, Hashable, CustomStringConvertible {
+    /// Any task of the Swarm service with this name.
+    case service(String)
+    /// The container with exactly this name.
+    case container(String)
+
+    public var name: String {
+      switch self {
+      case .service(let name), .container(let name): name
+      }
+    }
+
+    public var description: String {
+      switch self {
+      case .service(let name): "service \(name)"
+      case .container(let name): "container \(name)"
+      }
+    }
   }
 
   /// Succeeds while the node is an active manager of a Swarm with a quorum.

@@ -12,12 +12,10 @@ extension ClusterConfiguration {
       lines.append("  \(tracker.name.rawValue.yaml):")
       lines += Tracker.keys.lines(for: tracker).map { "    \($0)" }
     }
-    if spreads { lines.append("spread: true") }
-    if let labels { lines.append("labels: \(Labels.keys.inline(labels))") }
-    if !virtualRouters.isEmpty { lines.append("virtual_routers:") }
+    lines.append("virtual_routers:")
     for var router in virtualRouters {
       // An empty list leaves out the key `nodes`.
-      if router.candidates == defaultCandidates, !spreads { router.candidates = [] }
+      if router.candidates == defaultCandidates { router.candidates = [] }
       for (index, line) in VirtualRouterEntry.keys.lines(for: router).enumerated() {
         let indentation = index == 0 ? "  - " : "    "
         lines.append(indentation + line)
@@ -53,7 +51,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
 
 /// Hashes the lines of a definition, without the quotes around arguments that look like numbers or Booleans.
 ///
-/// The hashed text must stay as it is in vipd 0.6. During an upgrade or a downgrade, the running vipd may start a
+/// The hashed text must stay as it is in vipd 0.8. During an upgrade or a downgrade, the running vipd may start a
 /// helper of the other version, which finds the definition of its job by this digest.
 private func helperDigest(of lines: [String]) -> String {
   let text = lines.joined(separator: "\n").replacing(#/, "(?<word>[\w.-]+)"(?=[,\]])/#) { match in

@@ -23,11 +23,9 @@ public enum ClusterFile {
     public let configuration: ClusterConfiguration?
     /// All errors and warnings, in the file's order.
     public let diagnostics: [Diagnostic]
-    /// A hash of the file's bytes, and of a Swarm's managers, in 16 hexadecimal digits, to compare the files of the
-    /// nodes. It does not protect against deliberate collisions.
+    /// A hash of the file's bytes, in 16 hexadecimal digits, to compare the files of the nodes. It does not protect
+    /// against deliberate collisions.
     public let digest: String
-    /// Whether the nodes are the managers of a Docker Swarm.
-    public let followsSwarm: Bool
     /// `control.socket`, even if other keys have errors: vipctl must still reach the vipd that has rejected them.
     public let controlSocket: String?
     /// The trackers without errors of their own: a helper that restarts must still run them after a rejected edit.
@@ -41,39 +39,28 @@ public enum ClusterFile {
     }
   }
 
-  /// Reads a text; see ``parse(bytes:fileName:managers:localOnly:)``.
-  public static func parse(text: String, fileName: String, managers: [SwarmManager]? = nil) -> Outcome {
-    parse(bytes: Array(text.utf8), fileName: fileName, managers: managers)
+  /// Reads a text; see ``parse(bytes:fileName:localOnly:)``.
+  public static func parse(text: String, fileName: String) -> Outcome {
+    parse(bytes: Array(text.utf8), fileName: fileName)
   }
 
   /// Reads a file's bytes. They may be anything, even binary data.
   ///
   /// - Parameters:
   ///   - fileName: for diagnostics.
-  ///   - managers: the nodes of a file with `nodes: swarm`. Default: three examples, to check the rest of the file.
   ///   - localOnly: this host's addresses that are only on `lo` or a dummy interface, and the name of that interface.
-  public static func parse(
-    bytes: [UInt8], fileName: String, managers: [SwarmManager]? = nil, localOnly: [IPAddress: String] = [:]
-  ) -> Outcome {
+  public static func parse(bytes: [UInt8], fileName: String, localOnly: [IPAddress: String] = [:]) -> Outcome {
     let source = SourceText(bytes: bytes)
     var diagnostics = Diagnostics()
     var configuration: ClusterConfiguration?
-    var followsSwarm = false
     var controlSocket: String?
     var validTrackers: [ClusterConfiguration.Tracker] = []
     var secrets = SecretSections()
-    var digestInput = bytes
     do {
-      var root = try YAMLParser.parse(source, diagnostics: &diagnostics)
+      let root = try YAMLParser.parse(source, diagnostics: &diagnostics)
       secrets = SecretSections(of: root)
-      followsSwarm = root.followsSwarm
       controlSocket = root["control"]?["socket"]?.text
       validTrackers = root["trackers"].map(ClusterConfiguration.Tracker.readValid) ?? []
-      if followsSwarm {
-        root = root.withNodes(managers ?? root.exampleManagers)
-        // The managers count for the digest, because all nodes must have the same list of them.
-        if managers != nil { digestInput += nodeList(in: root).utf8 }
-      }
       configuration = try self.configuration(from: root, localOnly: localOnly, diagnostics: &diagnostics)
     } catch {
       diagnostics.all += (error as? Diagnostics)?.all ?? []
@@ -82,18 +69,8 @@ public enum ClusterFile {
     // Sorting is stable: at the same position, diagnostics stay in the order in which they were found.
     return Outcome(
       fileName: fileName, configuration: configuration, diagnostics: found.sorted { $0.position < $1.position },
-      digest: digest(of: digestInput), followsSwarm: followsSwarm, controlSocket: controlSocket,
+      digest: digest(of: bytes), controlSocket: controlSocket,
       validTrackers: validTrackers)
-  }
-
-  /// A line with the name and the addresses of each node.
-  private static func nodeList(in root: YAMLNode) -> String {
-    let lines = root.entries(of: "nodes").map { node in
-      let name = node["name"]?.text ?? ""
-      let addresses = node.entries(of: "address").compactMap(\.text)
-      return "\(name) \(addresses.joined(separator: ","))\n"
-    }
-    return lines.joined()
   }
 
   /// The diagnostic with the file's name and the source line, and without passwords.

@@ -46,7 +46,6 @@ public struct ClusterFileReference: Sendable {
       Section(ClusterConfiguration.Request.Secret.keys),
       Section(Preemption.keys),
       Section(ClusterConfiguration.Password.keys),
-      Section(ClusterConfiguration.Labels.keys),
       Section(ClusterConfiguration.Program.alertKeys),
       Section(ClusterConfiguration.Request.alertKeys),
       Section(SigningEntry.keys),

@@ -7,8 +7,6 @@ struct Key<Target>: Sendable {
   let name: String
   /// A file without a required key is invalid.
   let isRequired: Bool
-  /// The name of another key that makes this one optional: a file with `labels` needs no `virtual_routers`.
-  let alternative: String?
   /// A value that an admin could write.
   let example: String
   /// What the key does, for the documentation. Text in back-quotes is what an admin types.
@@ -19,13 +17,12 @@ struct Key<Target>: Sendable {
   let write: @Sendable (_ target: Target, _ defaults: Target) -> String?
 
   init(
-    _ name: String, isRequired: Bool = false, alternative: String? = nil, example: String, _ meaning: String,
+    _ name: String, isRequired: Bool = false, example: String, _ meaning: String,
     read: @escaping @Sendable (YAMLNode, inout Target) throws -> Void,
     write: @escaping @Sendable (Target, Target) -> String? = { _, _ in nil }
   ) {
     self.name = name
     self.isRequired = isRequired
-    self.alternative = alternative
     self.example = example
     self.meaning = meaning
     self.read = read
@@ -43,13 +40,6 @@ struct Key<Target>: Sendable {
       let value = target[keyPath: property]
       return isRequired || value != defaults[keyPath: property] ? format.write(value) : nil
     }
-  }
-
-  /// Whether `mapping` must have this key: it is required, and its alternative is not there.
-  func isNeeded(in mapping: YAMLNode) -> Bool {
-    guard isRequired else { return false }
-    guard let alternative else { return true }
-    return mapping[alternative] == nil
   }
 }
 
@@ -71,7 +61,7 @@ struct Mapping<Target: Sendable>: Sendable {
     var diagnostics = Diagnostics()
     var misspelled: Set<String> = []
     for value in try values(in: node) where !keys.contains(where: { $0.name == value.key }) {
-      if let removed = RemovedKey(value, in: path) {
+      if let removed = RemovedKey(value.key, in: path) {
         diagnostics.error(removed.message, at: value.keyPosition, hint: removed.hint)
         continue
       }
@@ -84,7 +74,7 @@ struct Mapping<Target: Sendable>: Sendable {
       let example = "for example: \(key.name): \(key.example)"
       if let value = node[key.name] {
         diagnostics.collect(hint: example) { try key.read(value, &target) }
-      } else if key.isNeeded(in: node), !misspelled.contains(key.name) {
+      } else if key.isRequired, !misspelled.contains(key.name) {
         diagnostics.error("missing key '\(key.name)'", at: node.position, hint: example)
       }
     }

@@ -14,8 +14,7 @@ extension ClusterConfiguration {
       Key(
         "nodes", isRequired: true,
         example: "[{name: swarm1, address: 10.0.10.31}, {name: swarm2, address: 10.0.10.32}]",
-        "The list of nodes, in order of preference. Or `swarm`: the managers of the Docker Swarm that this host belongs to, the "
-          + "oldest first; the node labels `vipd.order` and `vipd.address` change the order and the address."
+        "The list of nodes, in order of preference."
       ) { node, cluster in
         cluster.nodes = try NodeEntry.readAll(node)
       },
@@ -25,21 +24,13 @@ extension ClusterConfiguration {
         cluster.trackers = try Tracker.readAll(node)
       },
       Key(
-        "virtual_routers", isRequired: true, alternative: "labels",
+        "virtual_routers", isRequired: true,
         example: "[{name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [docker]}]",
-        "The list of virtual routers: each has a VRID, and addresses that always move together. A file with `labels` may have none."
+        "The list of virtual routers: each has a VRID, and addresses that always move together."
       ) { node, cluster in
         cluster.virtualRouters = try node.readElements(VirtualRouterEntry.keys.read)
         guard !cluster.virtualRouters.isEmpty else { throw node.error("'virtual_routers' is empty") }
       },
-      Key(
-        "spread", \.spreads, .boolean, example: "true",
-        "`true`: the virtual routers are distributed round-robin, so that each node holds some. Those with their own list of `nodes` "
-          + "keep it. Default: all prefer the first node."),
-      Key(
-        "labels", \.labels, .optional(.mapping(Labels.keys)), example: "192.168.20.50-192.168.20.99/24",
-        "The addresses that a Docker service or container can get with the label `vipd.address`. A range, a list, or a mapping."
-      ),
       Key(
         "alerts", example: #"[{http: {url: "https://ntfy.sh/my-cluster", body: "${status}"}}]"#,
         "A list of requests and programs. One node sends the cluster's status to each, 15 s after it has changed."
@@ -84,7 +75,10 @@ extension ClusterConfiguration.NodeEntry {
   /// Reads the list `nodes`. If it has no priorities, the nodes get those of their order.
   fileprivate static func readAll(_ list: YAMLNode) throws -> [Self] {
     guard list.text != "swarm" else {
-      throw list.error("the Swarm's managers are not known here", hint: "replace 'swarm' with a list of nodes")
+      throw list.error(
+        "'nodes: swarm' was withdrawn",
+        hint:
+          "write a list of hosts, such as [{name: swarm1, address: 10.0.10.31}, {name: swarm2, address: 10.0.10.32}]")
     }
     var nodes = try list.readElements(keys.read)
     guard !nodes.isEmpty else { throw list.error("'nodes' is empty") }

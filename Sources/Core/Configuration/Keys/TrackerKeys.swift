@@ -112,7 +112,7 @@ extension ClusterConfiguration.Tracker {
     },
     kind(
       "docker", .mapping(ClusterConfiguration.DockerCheck.keys), { .docker($0) }, example: "{service: proxy}",
-      "`on`: Docker must respond in time. Or a mapping, to require a service."
+      "`on`: Docker must respond in time. Or a mapping, to require a service or a container."
     ) { kind in
       guard case .docker(let check) = kind else { return nil }
       return check
@@ -401,10 +401,33 @@ extension ClusterConfiguration.DockerCheck {
     keys: [
       dockerSocketKey(\.socket),
       Key(
-        "service", \.service, .optional(.plainName), example: "proxy",
+        "service", example: "proxy",
         "A Swarm service that must have a running container on this node; if it has a health check, a healthy one. A "
-          + "service whose ports are all in the routing mesh needs none."),
-    ])
+          + "service whose ports are all in the routing mesh needs none."
+      ) { node, check in
+        check.workload = .service(try Format.plainName.read(node))
+      } write: { check, _ in
+        check.service.map(Format.plainName.write)
+      },
+      Key(
+        "container", example: "web-proxy-1",
+        "Instead of a service: a container's exact name, as shown by `docker ps`. It must be running; if it has a "
+          + "health check, it must be healthy."
+      ) { node, check in
+        check.workload = .container(try containerFormat.read(node))
+      } write: { check, _ in
+        check.container.map(containerFormat.write)
+      },
+    ],
+    finish: { node, check in
+      guard check.workload != nil else { return }
+      try node.requireOne(
+        of: ["service", "container"], hint: "use 'service' in a Swarm, and 'container' with Compose or docker run")
+    })
+
+  private static let containerFormat = Format.string("a container's name, as shown by docker ps") { text in
+    text.isAlphanumeric(orIn: "._-")
+  }
 }
 
 extension ClusterConfiguration.SwarmCheck {

@@ -80,27 +80,6 @@ extension ClusterConfiguration {
 
 private let httpFormat = Format.mapping(ClusterConfiguration.HTTPCheck.keys)
 
-extension ClusterConfiguration.OutsideCheck {
-  /// Reads the label `vipd.verify`. Nil unless it is a TCP port or a URL.
-  public init?(label: String) {
-    if let port = UInt16(label), port > 0 {
-      self = .tcp(port: port)
-      return
-    }
-    let url = YAMLNode(key: "http", keyPosition: .start, position: .start, content: .scalar(label, isPlain: false))
-    guard let check = try? httpFormat.read(url) else { return nil }
-    self = .http(check)
-  }
-
-  /// The value of the label that stands for this check.
-  public var label: String {
-    switch self {
-    case .tcp(let port): "\(port)"
-    case .http(let check): check.url
-    }
-  }
-}
-
 extension ClusterConfiguration.VerifyOptions {
   static let format = Format<Self>(read: keys.read, write: keys.inline)
 

@@ -23,9 +23,7 @@ import VRRP
 /// - If only vipd is dead, the standby waits while the virtual addresses reply. When only the host's own address still
 ///   replies, the lease has ended, and the standby takes over without regard to its timer.
 ///
-/// Any host can reply for an address, so replies delay a takeover only until the lease has certainly ended. The
-/// exception is an address that must be free: while no holder is known, it is not taken for as long as any host
-/// replies.
+/// Any host can reply for an address, so replies delay a takeover only until the lease has certainly ended.
 public struct HolderProbe: Sendable {
   /// Whether a standby may take over from a silent holder.
   public enum Permission: Sendable {
@@ -55,8 +53,6 @@ public struct HolderProbe: Sendable {
   private let leaseEnd: ClosedRange<Instant>
   /// Whether fast probes look for the end of the lease. That needs a known holder whose addresses are leased.
   private let watchesLease: Bool
-  /// Whether the addresses may be taken only if no host at all replies for them, as set by `takesOnlyFreeAddresses`.
-  let mustBeFree: Bool
 
   /// When the next probe is due, whether regular or fast.
   private(set) var nextProbeAt: Instant
@@ -70,13 +66,9 @@ public struct HolderProbe: Sendable {
   private var misses = 0
   /// When this node takes over regardless of its timer; nil until the probes show that the lease has ended.
   private var earlyTakeoverAt: Instant?
-  /// Whether a host has replied for longer than any lease lasts, so the addresses belong to something other than vipd.
-  private(set) var isOccupied = false
 
   /// - Parameter isLeased: whether the holder is known, and its kernel removes the addresses by itself.
-  init(since: Instant, interval: AdvertisementInterval, version: VRRPVersion, isLeased: Bool, mustBeFree: Bool = false)
-  {
-    self.mustBeFree = mustBeFree
+  init(since: Instant, interval: AdvertisementInterval, version: VRRPVersion, isLeased: Bool) {
     let end = Timing.leaseEnd(version, at: interval)
     self.since = since
     self.interval = interval
@@ -132,15 +124,9 @@ public struct HolderProbe: Sendable {
   private var vacancyProvenAt: Instant? {
     guard let unansweredSince else { return nil }
     let twoRegularProbes = interval.duration / 2
-    let afterProbes = unansweredSince + max(twoRegularProbes, minVacancyProof)
+    let afterProbes = unansweredSince + twoRegularProbes
     let afterLastReply = lastReplyAt.map { $0 + max(twoRegularProbes, Timing.minProbeSilence) } ?? since
     return max(afterProbes, afterLastReply)
-  }
-
-  /// The longer wait for addresses that may belong to a foreign host, which can be slow to reply.
-  private var minVacancyProof: Duration {
-    if isOccupied { return Timing.vacancyProof }
-    return mustBeFree ? Timing.freeAddressProof : .zero
   }
 
   // MARK: Probes and replies
@@ -162,12 +148,11 @@ public struct HolderProbe: Sendable {
     lastProbeAt = now
     let isRegular = nextRegularProbeAt <= now
     if isRegular {
-      let wait = isOccupied ? PeerTiming.helloInterval : interval.duration / Self.regularProbesPerInterval
-      nextRegularProbeAt = now + wait
+      nextRegularProbeAt = now + interval.duration / Self.regularProbesPerInterval
       unansweredSince = unansweredSince ?? now
     }
     scheduleNextProbe(hostRepliedAt: hostRepliedAt, spacing: spacing, at: now)
-    return isRegular && !isOccupied
+    return isRegular
   }
 
   /// Schedules a fast probe while the lease of a live host may end, and otherwise the next regular one.
@@ -184,13 +169,8 @@ public struct HolderProbe: Sendable {
   }
 
   /// Records that a host has replied for the virtual addresses, which postpones the takeover.
-  ///
-  /// - Parameter isAssumed: true if no reply was seen, but one may have been missed while a flood paused reception.
-  mutating func recordReply(isAssumed: Bool = false, at now: Instant) {
-    let isCredible = !isAssumed || isOccupied
-    let countsAfterLease = mustBeFree && isCredible
-    guard now < leaseEnd.upperBound || countsAfterLease else { return }
-    isOccupied = now >= leaseEnd.upperBound
+  mutating func recordReply(at now: Instant) {
+    guard now < leaseEnd.upperBound else { return }
     lastReplyAt = now
     unansweredSince = nil
     earlyTakeoverAt = nil

@@ -43,7 +43,7 @@ public struct MessageFormatter {
     case .unheard(let other):
       "\(name(of: other.address)) stays Active with priority \(other.priority.fieldValue), because it does not receive this"
         + " node or does not have it in its file; leaving the addresses to it until it does"
-    case .blocker(let blocker): configuration.sentence(for: blocker)
+    case .blocker(let blocker): blocker.sentence
     case .absence(let absence):
       "vipd was stalled for \(absence.inWords), so another node may have taken over"
     case .resumption: "vipd restarted before another node could take over"

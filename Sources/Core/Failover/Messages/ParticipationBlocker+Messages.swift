@@ -64,25 +64,3 @@ extension ParticipationBlocker {
     }
   }
 }
-
-extension RouterController {
-  /// Whether this virtual router comes from a Docker service's label, and this node stays out of the election because
-  /// the service has no running container here. That is normal, and not a fault.
-  public var lacksContainer: Bool {
-    guard let blocker else { return false }
-    return configuration.lacksContainer(blocker)
-  }
-}
-
-extension VirtualRouterConfiguration {
-  fileprivate func lacksContainer(_ blocker: ParticipationBlocker) -> Bool {
-    switch blocker {
-    case .trackerDown, .trackerUnchecked: settings.service != nil
-    default: false
-    }
-  }
-
-  public func sentence(for blocker: ParticipationBlocker) -> String {
-    lacksContainer(blocker) ? "no running container of \(settings.service ?? name) is known here" : blocker.sentence
-  }
-}

@@ -23,12 +23,6 @@ public struct CommandChecks {
   public func rejection(of configurations: [VirtualRouterConfiguration]) -> String? {
     for configuration in configurations {
       if let (address, old) = addressOfAnotherRouter(in: configuration, among: configurations) {
-        if let service = configuration.service,
-          node.configurations.contains(where: { $0.name == old && $0.service != nil })
-        {
-          return "\(address) of the service \(service) would lose its VRID to another address"
-            + " (choose another VRID or range, or remove the service's label first)"
-        }
         return
           "\(address) would change from \(old) to \(configuration.name), and two nodes could hold it during the change"
           + " (first remove it from the file and reload all nodes, then add it to \(configuration.name) and reload them again; a restart is no safer)"
@@ -141,14 +135,13 @@ public struct CommandChecks {
   public func moveObstacle(_ vrid: VRID, to successor: String) -> String? {
     guard let router = node.routers[vrid] else { return "there is no such virtual router" }
     let name = router.nodeName
-    if router.role == .initialize, !router.lacksContainer {
+    if router.role == .initialize {
       return router.unhealthyCause ?? "\(name) does not participate"
     }
     let priorities = router.configuration.families.flatMap(\.peers).compactMap(\.healthyPriority)
     if max(priorities.max() ?? .least, router.configuration.priority) >= .pinned {
       return "a node with priority 254 or 255 would take it back (use lower ones in the cluster file)"
     }
-    if lacksContainer(successor, in: vrid) { return "\(successor) has no running container of the service" }
     if successor == name {
       return router.participation.fitness.isHealthy ? nil : router.unhealthyCause ?? "\(name) is not healthy"
     }
@@ -158,16 +151,6 @@ public struct CommandChecks {
     guard node.members.keys != nil else { return "without the cluster key, this node cannot contact \(successor)" }
     guard !member.hasKeyMismatch(at: now) else { return "\(successor) has a different cluster key" }
     return weakness(of: member, in: router)
-  }
-
-  /// Whether this virtual router comes from a Docker service's label, and the named node has no running container of
-  /// that service. For a member, that is inferred from its not taking part in the election.
-  public func lacksContainer(_ name: String, in vrid: VRID) -> Bool {
-    guard let router = node.routers[vrid], router.configuration.service != nil else { return false }
-    if name == router.nodeName { return router.lacksContainer }
-    if let state = router.members[name], state.isAlive(at: now) { return !state.report.fitness.participates }
-    // A live member whose hellos omit this virtual router does not see the label, so it counts as having no container.
-    return node.members.contains { $0.node == name && $0.isAlive(at: now) }
   }
 
   /// Whether a node holds the addresses, as far as this node knows.

@@ -25,9 +25,6 @@ public struct Node: Sendable {
   private var hellos = HelloSchedule()
   private var persistence: Persistence
   private var outbox = Outbox()
-  /// Nodes that exchange hellos even if they share no virtual router, each with its first address of each family.
-  /// A change takes effect with the next ``NodeEvent/start(_:)`` or ``NodeEvent/reconfigure(_:trackers:)``.
-  public var permanentMembers: [String: [IPAddress]] = [:]
 
   /// A node that does nothing before ``NodeEvent/start(_:)``.
   ///
@@ -246,7 +243,6 @@ public struct Node: Sendable {
     var roster = members.roster
     let remaining = setups.filter { !$0.isRemoved }.map(\.configuration)
     roster.read(remaining, leaving: setups.filter(\.isRemoved).map(\.configuration), of: conditions.name)
-    roster.add(permanentMembers, besides: conditions.name)
     let unreachable = Set(members.filter { $0.interfaceIndex == nil }.map(\.node))
     members.update(
       to: roster, on: ChannelHost(host.interfaces, served: networks.served), knownVipds: persistence.value.vipds,

@@ -7,22 +7,13 @@ import VRRP
 
 extension VirtualRouterConfiguration {
   /// The index of the old virtual router whose state this one inherits at a reload; nil if it is new. They are matched
-  /// by VRID or, if the VRID has changed, by name (by address, for those created from labels).
+  /// by VRID or, if the VRID has changed, by name.
   func predecessor(in old: [VirtualRouterConfiguration], new: [VirtualRouterConfiguration]) -> Int? {
-    if let index = old.firstIndex(where: { $0.vrid == vrid && mayInherit(from: $0) }) { return index }
+    if let index = old.firstIndex(where: { $0.vrid == vrid }) { return index }
     return old.firstIndex { candidate in
-      let areBothFromLabels = settings.service != nil && candidate.service != nil
-      guard candidate.name == name || areBothFromLabels else { return false }
       let isVRIDStillUsed = new.contains { $0.vrid == candidate.vrid }
-      return !isVRIDStillUsed && mayInherit(from: candidate)
+      return candidate.name == name && !isVRIDStillUsed
     }
-  }
-
-  /// Whether this virtual router may inherit the role of `old`. One that was created from a Docker label is identified
-  /// by its address, so a different address needs a new election.
-  private func mayInherit(from old: VirtualRouterConfiguration) -> Bool {
-    let isFromLabel = settings.service != nil || old.settings.service != nil
-    return addresses.last == old.addresses.last || !isFromLabel
   }
 }
 

@@ -127,15 +127,11 @@ extension Participation {
     case nil: return failures ?? demotion.map { "\(nodeName) was demoted, because \($0.cause)" }
     case .stopped: return "vipd on \(nodeName) was stopped"
     case .drained: return "an admin drained \(nodeName)"
-    case .removed where configuration.service != nil:
-      return "its service was removed or scaled to 0, or its label changed"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"
     case .firewall: return "the firewall of \(nodeName) refuses its packets"
     case .interfaceDown(let interface): return "\(interface) of \(nodeName) lost its link"
     case .notPrimary(let tracker):
       return "\(nodeName) is no longer the primary" + (conditions.trackers[tracker]?.detail.map { ": \($0)" } ?? "")
-    case .trackerDown(let tracker) where configuration.service != nil:
-      return "\(nodeName): " + (conditions.trackers[tracker]?.detail ?? "its container has failed")
     case .trackerDown, .unhealthy: return failures ?? "a check failed on \(nodeName)"
     case let blocker?: return "\(nodeName): \(blocker.sentence)"
     }

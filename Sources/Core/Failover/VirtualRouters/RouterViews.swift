@@ -191,9 +191,6 @@ extension Hello.RouterReport {
 // MARK: - For the probes of a silent holder
 
 extension RouterController {
-  /// Whether this node is holding back its takeover because another host replies for the addresses.
-  public var isOccupied: Bool { silenceWatch.probe?.isOccupied == true }
-
   @inline(__always) func isProbeDue(at now: Instant) -> Bool { silenceWatch.isProbeDue(in: election, at: now) }
 
   /// The members whose kernels may still have the addresses on a lease: the last holder or, if that is unknown, all
@@ -220,9 +217,8 @@ extension RouterController {
     let end = configuration.lease.map { renewal + $0 + Timing.renewalSlack }
     var holding = DesiredState.Holding(vrid: vrid, places: binding.places, end: end)
     holding.routes = configuration.routes
-    // Do not adopt an address that the host already has if it comes from a label's range, where it may be a typo, or if
-    // this node is the address owner, whose addresses belong to the host.
-    holding.adopts = !configuration.takesOnlyFreeAddresses && configuration.priority != .addressOwner
+    // The address owner's addresses belong to the host.
+    holding.adopts = configuration.priority != .addressOwner
     if case .leftToLease(let end) = heldAddresses.kernel {
       holding.end = end
       holding.routes.removeAll { !$0.ends(with: binding.places.map(\.ip)) }

@@ -30,8 +30,7 @@ struct SilenceWatch: Sendable {
       let knowsHolder = election.holder != nil
       probe = HolderProbe(
         since: silence.since, interval: silence.interval, version: configuration.version,
-        isLeased: configuration.isLeased && knowsHolder,
-        mustBeFree: configuration.takesOnlyFreeAddresses && !knowsHolder)
+        isLeased: configuration.isLeased && knowsHolder)
     }
     let rank = inputs.members.states.count { $0.isStandby(at: now) && $0.candidate.outranks(thisNode) }
     let requestsHellos = probe?.recordProbe(hostRepliedAt: hostRepliedAt, spacing: spacing, rank: rank, at: now)
@@ -41,7 +40,9 @@ struct SilenceWatch: Sendable {
   /// Records a reply for the virtual addresses. Any host can send one, such as a router with proxy ARP, so it counts
   /// only if a suspect's host is alive, or cannot be probed.
   ///
-  /// - Parameter suspects: the members whose kernels may still have the addresses.
+  /// - Parameters:
+  ///   - suspects: the members whose kernels may still have the addresses.
+  ///   - isAssumed: true if no reply was seen, but one may have been missed while a flood paused reception.
   mutating func recordReply(suspects: [Member], isAssumed: Bool, at now: Instant) {
     guard let probe else { return }
     let mayServe = suspects.contains { suspect in
@@ -49,7 +50,7 @@ struct SilenceWatch: Sendable {
       guard let repliedAt = suspect.probeReplyAt else { return false }
       return now - repliedAt <= probe.hostTimeout
     }
-    if mayServe || probe.mustBeFree { self.probe?.recordReply(isAssumed: isAssumed, at: now) }
+    if mayServe { self.probe?.recordReply(at: now) }
   }
 
   /// Discards the probes if the silence has ended, or another one has begun.

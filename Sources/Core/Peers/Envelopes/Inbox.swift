@@ -43,7 +43,7 @@ struct Inbox: Sendable {
     }
     let content = envelope?.open(with: key)
     guard let envelope, let message = content.flatMap(PeerMessage.init(decoding:)) else {
-      // A ballot of vipd 0.6 is authentic, so it is ignored silently.
+      // An authentic message that only another version knows is ignored silently.
       if content == nil { rejected += 1 }
       countUseless(received, at: now)
       return .invalid

@@ -43,18 +43,6 @@ public struct Roster: Sendable {
       }
     }
   }
-
-  /// Adds the nodes that are not in the roster yet, even if they share no virtual router with this node.
-  ///
-  /// - Parameter nodes: the first address of each family, by the node's name. This node is among them.
-  public mutating func add(_ nodes: [String: [IPAddress]], besides name: String) {
-    guard let own = nodes[name] else { return }
-    ownAddresses.formUnion(own)
-    let known = entries.map(\.node) + [name]
-    for (node, addresses) in nodes.sorted(by: { $0.key < $1.key }) where !known.contains(node) {
-      if let entry = Entry(node, at: addresses, from: own) { entries.append(entry) }
-    }
-  }
 }
 
 extension Roster.Entry {

@@ -162,7 +162,6 @@ struct AddressDiagnosis {
 
   /// Why each node cannot hold the addresses; nil if no node reports a cause.
   private var causesOfAllNodes: String? {
-    if let grouped = cluster.groupedCauses(of: cluster.nodeNames, in: election) { return grouped }
     let causes = members.compactMap { member in
       member.role.fault.map { fault in "\(member.node): \(fault.text)" }
     }
@@ -247,21 +246,12 @@ struct AddressDiagnosis {
   }
 
   private var unreadyStandby: Problem? {
-    guard let reason = location.successor.reason else { return nil }
-    if onlyHolderHasLabel { return location.problem(.unreadyStandby, .warning, "it has no standby (\(reason))") }
-    guard case .notReady(let next, _) = location.successor else { return nil }
+    guard case .notReady(let next, let reason?) = location.successor else { return nil }
     // Skip a successor that has a fault or a closed port, because that is already listed among the node's problems.
     guard cluster.member(next, in: router)?.role.fault == nil else { return nil }
     guard !location.closedStandbys.contains(next) else { return nil }
     var problem = location.problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
     problem.subject = next
     return problem
-  }
-
-  /// Whether the address comes from a service's label, and there are live peers, but none of them has that label.
-  private var onlyHolderHasLabel: Bool {
-    guard location.service != nil else { return false }
-    let others = cluster.nodeNames.filter { !location.holders.contains($0) && !cluster.isSilent($0) }
-    return !others.isEmpty && others.allSatisfy { cluster.member($0, in: router) == nil }
   }
 }

@@ -10,7 +10,6 @@ import VRRP
 struct AddressLocation {
   let virtualRouter: String
   var addresses: [String]
-  let service: String?
   let holders: [String]
   /// How long the holder has been Active, not counting the time before a restart of its vipd.
   let since: Duration?
@@ -24,7 +23,7 @@ struct AddressLocation {
 
   /// Creates a problem whose text begins with the address.
   func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
-    let title = AddressSummary.title(of: virtualRouter, addresses: addresses, service: service)
+    let title = addresses.first ?? virtualRouter
     return Problem(
       kind, severity: severity, virtualRouter: virtualRouter, address: addresses.first, "\(title): \(text)",
       advice: advice)
@@ -62,7 +61,7 @@ struct AddressLocator {
     let since = members.first { $0.node == holders.first && $0.state == .active }?.since
     let holderRole = holders.first.flatMap { cluster.member($0, in: router)?.role }
     return AddressLocation(
-      virtualRouter: router, addresses: shownAddresses, service: election.service, holders: holders, since: since,
+      virtualRouter: router, addresses: shownAddresses, holders: holders, since: since,
       successor: successorStatus(holders: holders), checks: holderRole?.checks,
       outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false,
       closedStandbys: closedStandbys, risks: risks)
@@ -169,8 +168,7 @@ struct AddressLocator {
     }
     let held = cluster.member(holder, in: router)?.role.addresses ?? []
     let lacking = held.first { !next.role.addresses.contains($0) }
-    let source = election.service == nil ? "cluster file" : "configuration"
-    return lacking.map { "its \(source) lacks \($0)" }
+    return lacking.map { "its cluster file lacks \($0)" }
   }
 
   /// Whether a standby receives the advertisements of the holder, or of another live node. Following another node is
@@ -189,7 +187,6 @@ struct AddressLocator {
       let verb = silent.count == 1 ? "does" : "do"
       return "\(silent.inWords) \(verb) not answer"
     }
-    if silent.isEmpty, let causes = cluster.groupedCauses(of: others, in: election) { return causes }
     let reasons = others.compactMap { node -> String? in
       if silent.contains(node) { return "\(node) does not answer" }
       guard let problem = cluster.member(node, in: router)?.role.fault?.text else { return nil }

@@ -141,23 +141,4 @@ final class ClusterReports: Sendable {
   func isHeldInAnyRouter(_ address: IPAddress) -> Bool {
     rolesByRouter.values.joined().contains { $0.state == .active && $0.role.addresses.contains(address) }
   }
-
-  /// Why these nodes cannot hold the address of a labeled service. Most have the same cause, so they are grouped:
-  /// `n2 and n3: no running container`.
-  ///
-  /// - Returns: Nil for a virtual router of the cluster file, and if no cause is known.
-  func groupedCauses(of nodes: [String], in election: ElectionState) -> String? {
-    guard election.service != nil else { return nil }
-    let causes = nodes.compactMap { node -> (node: String, text: String)? in
-      guard let member = member(node, in: election.name) else {
-        return isSilent(node) ? nil : (node, "the label is missing or refused")
-      }
-      return member.role.fault.map { fault in (node, fault.text) }
-    }
-    let lines = causes.map(\.text).uniqued.map { text in
-      let affected = causes.filter { $0.text == text }.map(\.node)
-      return "\(affected.inWords): \(text)"
-    }
-    return lines.isEmpty ? nil : lines.joined(separator: "; ")
-  }
 }

@@ -148,8 +148,6 @@ public struct AddressSummary: Sendable, Hashable {
   /// How long the holder has had the addresses, across restarts of its vipd; nil if this is not known.
   public var since: Duration?
   public var successor: SuccessorStatus
-  /// The service whose label has asked for the address.
-  public var service: String?
   public var state: State
   /// The result of the holder's health checks; nil if it is not known.
   public var checks: CheckSummary?
@@ -165,9 +163,8 @@ public struct AddressSummary: Sendable, Hashable {
   /// Whether another node is ready to take over.
   public var isReady: Bool { successor.isReady }
 
-  /// The name in messages: `10.0.10.39` or `10.0.10.53 (dns)`, or the virtual router's name if its addresses are not
-  /// known.
-  public var title: String { Self.title(of: virtualRouter, addresses: addresses, service: service) }
+  /// The name in messages: the first address, or the virtual router's name if its addresses are not known.
+  public var title: String { addresses.first ?? virtualRouter }
 
   /// The addresses that are in ``state``. Only `verify` can show that some fail while the others work.
   fileprivate var affectedAddresses: [String] {
@@ -176,13 +173,7 @@ public struct AddressSummary: Sendable, Hashable {
   }
 
   /// Like ``title``, but names a failing address if `verify` fails for only some of them.
-  public var affectedTitle: String { Self.title(of: virtualRouter, addresses: affectedAddresses, service: service) }
-
-  static func title(of virtualRouter: String, addresses: [String], service: String?) -> String {
-    guard let address = addresses.first else { return virtualRouter }
-    guard let service else { return address }
-    return "\(address) (\(service))"
-  }
+  public var affectedTitle: String { affectedAddresses.first ?? virtualRouter }
 
   /// The state as the words that follow "10.0.10.39 is".
   public var stateInWords: String {
@@ -239,7 +230,7 @@ extension AddressSummary {
     if let earlierTenure, location.holders == [earlierTenure.holder] { tenure? += earlierTenure.length }
     self.init(
       virtualRouter: location.virtualRouter, addresses: location.addresses, holders: location.holders, since: tenure,
-      successor: location.successor, service: location.service, state: state, checks: location.checks,
+      successor: location.successor, state: state, checks: location.checks,
       outsideView: location.outsideView, isPinned: location.isPinned, movesLastHour: movesLastHour)
   }
 }

@@ -71,12 +71,10 @@ struct NodeDiagnosis {
       return []
     }
     let others = cluster.liveNodes.map(\.name).filter { !majority.contains($0) }
-    let usesOnlyLabels = cluster.local.elections.allSatisfy { $0.service != nil }
     return [
       Problem(
         .differentFiles, "the configuration of \(others.inWords) differs from that of \(majority.inWords)",
-        advice: usesOnlyLabels
-          ? "give all nodes the same settings" : "give all nodes the same cluster file, and run `vipctl reload`")
+        advice: "give all nodes the same cluster file, and run `vipctl reload`")
     ]
   }
 

@@ -11,7 +11,6 @@ extension AddressSummary: Codable {
     var isReady: Bool
     var reason: String?
     var isNextUnknown: Bool?
-    var service: String?
     var state: AddressSummary.State
     var checks: CheckSummary?
     var outsideView: OutsideView?
@@ -19,7 +18,7 @@ extension AddressSummary: Codable {
     var movesLastHour: Int
 
     enum CodingKeys: String, CodingKey {
-      case addresses, holders, next, reason, service, state, checks
+      case addresses, holders, next, reason, state, checks
       case outsideView = "outside_view"
       case isNextUnknown = "next_unknown"
       case isPinned = "pinned"
@@ -43,7 +42,7 @@ extension AddressSummary: Codable {
     let fields = try Fields(from: decoder)
     self.init(
       virtualRouter: fields.virtualRouter, addresses: fields.addresses, holders: fields.holders, since: fields.since,
-      successor: fields.successor, service: fields.service, state: fields.state, checks: fields.checks,
+      successor: fields.successor, state: fields.state, checks: fields.checks,
       outsideView: fields.outsideView, isPinned: fields.isPinned, movesLastHour: fields.movesLastHour)
   }
 
@@ -52,7 +51,7 @@ extension AddressSummary: Codable {
     let fields = Fields(
       virtualRouter: virtualRouter, addresses: addresses, holders: holders, since: since, next: successor.node,
       isReady: successor.isReady, reason: successor.reason, isNextUnknown: successor.isUnknown.nilIfFalse,
-      service: service, state: state, checks: checks, outsideView: outsideView, isPinned: isPinned,
+      state: state, checks: checks, outsideView: outsideView, isPinned: isPinned,
       movesLastHour: movesLastHour)
     try fields.encode(to: encoder)
   }

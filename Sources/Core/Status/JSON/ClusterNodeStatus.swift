@@ -96,7 +96,7 @@ public struct ReportStatus: Codable, Sendable, Hashable {
     public let name: String
     public let isUp: Bool
     public let detail: String?
-    /// Always false. vipctl 0.6 cannot read a status without this key.
+    /// Always false. vipctl 0.8 cannot read a status without this key.
     var hasNeverPassed = false
 
     enum CodingKeys: String, CodingKey {

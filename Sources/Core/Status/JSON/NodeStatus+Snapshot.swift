@@ -49,7 +49,6 @@ extension StatusSnapshot {
       connections: statistics.connections,
       addresses: configuration.nodes.first { $0.name.rawValue == name }?.addresses.map(\.description),
       nodes: view.nodes,
-      nodeNames: configuration.nodes.map(\.name.rawValue),
       summary: view.summary,
       silences: Silences.all(in: view.history, at: wallClock),
       health: local.report.health,
@@ -62,8 +61,7 @@ extension StatusSnapshot {
       addressConflicts: addressConflicts,
       unknownSenders: unknownSenders,
       drain: drain,
-      clock: statistics.clock,
-      labels: configuration.labels.map { LabelStatus(ranges: $0.ranges.map(\.description)) })
+      clock: statistics.clock)
   }
 
   // MARK: The node
@@ -162,7 +160,6 @@ extension StatusSnapshot {
       oneWayLinks: router.oneWayLinks(among: node.members, at: now).map { OneWayLinkStatus($0) },
       settings: configuration.settings.lines,
       primaryTracker: configuration.trackers.first(where: \.isPrimary)?.tracker,
-      service: configuration.service,
       successor: election.successor,
       trackers: trackerNames,
       checks: role.checks,

@@ -26,8 +26,6 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var addresses: [String]?
   /// All nodes of the cluster file, in its order, as they report themselves.
   public var nodes: [ClusterNodeStatus]?
-  /// The names of the cluster file's nodes, in its order.
-  public var nodeNames: [String]?
   /// Whether something is wrong in the cluster, and where each address is.
   public var summary: ClusterSummary?
   /// The silences of the last week, for each virtual router that has had any.
@@ -52,25 +50,16 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var drain: DrainStatus?
   /// How often and by how much the host's clock was stepped.
   public var clock: ClockStatus?
-  /// The addresses that services may ask for with labels; nil if the cluster file allows none.
-  public var labels: LabelStatus?
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case clock, hooks, signing, fingerprint, connections, silences, labels
-    case nodeNames = "node_names"
+    case clock, hooks, signing, fingerprint, connections, silences
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"
     case timerDelay = "timer_delay"
     case addressConflicts = "address_conflicts"
     case unknownSenders = "unknown_senders"
   }
-}
-
-/// What the labels of services may ask for.
-public struct LabelStatus: Codable, Sendable, Hashable {
-  /// The allowed address ranges: `192.168.20.50-192.168.20.99/24`
-  public var ranges: [String]
 }
 
 /// The current cluster file.

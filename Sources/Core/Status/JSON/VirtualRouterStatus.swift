@@ -73,8 +73,6 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   public var settings: [String]?
   /// The tracker that passes only on a database's primary; nil if the addresses follow none.
   public var primaryTracker: String?
-  /// The service whose label created the virtual router; nil if the cluster file defines it.
-  public var service: String?
   /// The successor that the holder has named; nil if there is none.
   public var successor: String?
   /// The names of the virtual router's trackers, including those that run only on other nodes.
@@ -87,7 +85,7 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
-      conflicts, problem, impact, settings, service, successor, trackers, checks, reachability, holders
+      conflicts, problem, impact, settings, successor, trackers, checks, reachability, holders
     case isPinned = "chosen"
     case isCutOff = "cut_off"
     case primaryTracker = "primary_tracker"

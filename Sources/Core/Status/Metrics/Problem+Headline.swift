@@ -39,8 +39,6 @@ extension Problem {
     case .crashLoop: "vipd keeps restarting on \(all)"
     case .plainVRRP: "no vipd messages arrive from \(all)"
     case .unheardNode: "\(subject ?? "another node") receives no vipd messages from \(node)"
-    case .label: "Docker or a label needs attention on \(all)"
-    case .noLabel: "no service requests an address"
     case .clockSkew: "the clock of \(node) differs from another node's"
     case .drainedNode: "\(all) \(nodes.count > 1 ? "are" : "is") drained"
     case .demoted: "\(all) \(nodes.count > 1 ? "were unreachable and are" : "was unreachable and is") demoted"

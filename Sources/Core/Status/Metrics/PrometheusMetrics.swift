@@ -178,10 +178,6 @@ public enum PrometheusMetrics {
       _, address in
       address.installed
     }
-    let services = addresses.split(
-      by: { router, _ in [router.service].compactMap(\.self) }, labels: { ["service": $0] })
-    page.add(
-      "service_address_info", "Always 1; the labels name the Docker service that requested an address.", services)
     page.add("virtual_router_transitions_total", "State transitions.", all, value: \.transitions)
   }
 

@@ -33,7 +33,6 @@ extension StatusSnapshot {
       vrid: configuration.vrid,
       addresses: configuration.addresses.map(\.ip),
       interval: configuration.interval.duration,
-      service: configuration.service,
       followsPrimary: configuration.trackers.contains(where: \.isPrimary),
       failsOver: verify?.failsOver == true,
       verifiedPort: verify?.check.port,

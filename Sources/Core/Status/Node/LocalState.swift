@@ -29,8 +29,6 @@ struct ElectionState: Sendable {
   /// All virtual addresses, including link-local ones.
   var addresses: [IPAddress]
   var interval: Duration
-  /// The service whose label created the virtual router; nil if the cluster file defines it.
-  var service: String?
   var followsPrimary = false
   /// Whether `verify` has `failover: true`.
   var failsOver = false

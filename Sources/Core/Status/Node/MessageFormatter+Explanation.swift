@@ -23,7 +23,7 @@ extension MessageFormatter {
 
   private func protocolExplanation(of router: RouterController) -> String {
     switch router.role {
-    case .initialize: return configuration.sentence(for: router.blocker ?? .stopped)
+    case .initialize: return (router.blocker ?? .stopped).sentence
     case .backup: return router.blocker?.sentence ?? backupExplanation(router)
     case .active:
       let problem = router.blocker.map { "; " + $0.sentence } ?? failedTrackers(router.participation.health)
@@ -45,7 +45,6 @@ extension MessageFormatter {
 
   private func backupExplanation(_ router: RouterController) -> String {
     let ours = "this node has \(arithmetic(of: router.participation.health))"
-    if router.isOccupied { return "another host answers for the address" }
     guard let active = router.election.holder else {
       let rest = max(.zero, (router.election.stateMachine.deadline ?? now) - now)
       return "no advertisement yet; becomes Active in \(rest.inWords) unless one arrives"

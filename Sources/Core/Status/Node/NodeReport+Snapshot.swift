@@ -82,26 +82,21 @@ extension StatusSnapshot {
   }
 
   private func checks(of router: RouterController) -> CheckSummary {
-    let container = container(of: router)
-    if container?.fault != nil || router.lacksContainer || !failedTrackers(of: router).isEmpty { return .failing }
-    return router.configuration.trackers.isEmpty || container == .withoutCheck ? .absent : .passing
+    if !failedTrackers(of: router).isEmpty { return .failing }
+    return router.configuration.trackers.isEmpty ? .absent : .passing
   }
 
   private func fault(in router: RouterController) -> NodeReport.Fault? {
-    var fault = electionFault(in: router)
+    if let fault = electionFault(in: router) { return fault }
     // A demotion counts as harmless, because it records a past failure. Only `verify` shows whether clients reach the
     // node now.
-    if fault == nil, router.participation.demotion != nil { fault = .init("it is demoted", .harmless) }
-    if let fault, fault.impact != .harmless { return fault }
-    return container(of: router)?.fault ?? fault
+    return router.participation.demotion == nil ? nil : .init("it is demoted", .harmless)
   }
 
   private func electionFault(in router: RouterController) -> NodeReport.Fault? {
     let failed = failedTrackers(of: router)
     let isFailingHolder = router.isActive && !failed.isEmpty
     if case .drained? = router.blocker, !isFailingHolder { return .init("it is drained", .harmless) }
-    if router.lacksContainer { return .init("no running container", .outage) }
-    if router.isOccupied { return .init("refused, because another host answers for it", .outage) }
     if case .notPrimary(let name)? = router.blocker {
       var text = "it is not the primary"
       if let tracker = helpers.trackers.first(where: { $0.name == name }) { text += ": \(tracker.detail)" }
@@ -122,10 +117,6 @@ extension StatusSnapshot {
   private func failedTrackers(of router: RouterController) -> [TrackerState] {
     let tracked = router.configuration.trackers.map(\.tracker)
     return helpers.trackers.filter { tracked.contains($0.name) && $0.result != .up }
-  }
-
-  private func container(of router: RouterController) -> ContainerHealth? {
-    router.configuration.service.flatMap { helpers.containers[$0] }
   }
 }
 
@@ -149,17 +140,6 @@ extension TrackerState {
     case .elsewhere: .init("\(name) runs on other nodes", .outage)
     // Containers continue to serve while their Swarm has no quorum.
     case .noQuorum: .init("\(name) fails", .harmless)
-    }
-  }
-}
-
-extension ContainerHealth {
-  fileprivate var fault: NodeReport.Fault? {
-    switch self {
-    case .withoutCheck, .passing: nil
-    case .starting: .init("its container is starting", .unknown)
-    case .failing: .init("its container is unhealthy", .outage)
-    case .unknown: .init("the health of its container is unknown", .harmless)
     }
   }
 }

@@ -26,9 +26,9 @@ public struct Reachability: Codable, Sendable, Hashable {
   /// The result of trying the same port on the other nodes. With `failover: true`, a standby sets it while it cannot
   /// connect to the addresses, and the holder then sets it too. Otherwise it is nil.
   public var outageSurvey: OutageSurvey?
-  /// The addresses that did not answer in the last failed attempt; nil unless attempts fail, and from vipd 0.6.
+  /// The addresses that did not answer in the last failed attempt; nil unless attempts fail.
   public var failedAddresses: [IPAddress]?
-  /// Nil without `failover: true`, without a recent result, and from vipd 0.6.
+  /// Nil without `failover: true`, or without a recent result.
   public var portSurvey: PortSurvey?
 
   enum CodingKeys: String, CodingKey {

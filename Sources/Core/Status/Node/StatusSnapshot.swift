@@ -69,23 +69,14 @@ public struct HelperResults: Sendable {
   let hooks: [HookStatus]
   /// The results of `verify`, by the virtual router's name.
   let reachability: [String: Reachability]
-  /// The running containers of services with labels, by the service's name.
-  let containers: [String: ContainerHealth]
 
   public init(
-    trackers: [TrackerState] = [], hooks: [HookStatus] = [], reachability: [String: Reachability] = [:],
-    containers: [String: ContainerHealth] = [:]
+    trackers: [TrackerState] = [], hooks: [HookStatus] = [], reachability: [String: Reachability] = [:]
   ) {
     self.trackers = trackers
     self.hooks = hooks
     self.reachability = reachability
-    self.containers = containers
   }
-}
-
-/// What Docker's health check says about a running container.
-public enum ContainerHealth: Sendable {
-  case withoutCheck, passing, starting, failing, unknown
 }
 
 /// One health check on this node.

@@ -2,34 +2,18 @@
 
 /// An element of `GET /containers/json`.
 public struct Container: Decodable, Sendable, Identifiable {
-  /// The label in which a Swarm's task has the name of its service. Any other container can have it too.
-  static let swarmServiceLabel = "com.docker.swarm.service.name"
-
   public var id: String
   var names: [String]?
-  var imageID: String?
-  /// In seconds since 1970.
-  var created: Int?
   /// created, running, paused, restarting, exited, removing, or dead
   var state: String
   /// Docker's text for people, such as "Up 3 minutes (unhealthy)".
   var status: String
-  /// The container's own labels, merged with its image's and Docker's. The labels of its Swarm service are not
-  /// included.
-  var labels: [String: String]?
   public var ports: [Port]?
-  var hostConfig: HostConfig?
 
   public struct Port: Decodable, Sendable {
-    /// The host's address on which the port is published; nil if the port is not published.
-    var ip: String?
     public var publicPort: UInt16?
     /// tcp, udp, or sctp
     public var type: String
-  }
-
-  struct HostConfig: Decodable, Sendable {
-    var networkMode: String?
   }
 
   /// The container's own name. It is the shortest of `names`, because links from other containers add longer ones.
@@ -41,13 +25,11 @@ public struct Container: Decodable, Sendable, Identifiable {
   var isRunning: Bool { state == "running" }
 
   /// False if its health check fails, or has no result yet. True without a health check.
-  var isHealthy: Bool { check == .passing || check == .absent }
+  var isHealthy: Bool { !status.contains("(unhealthy)") && !status.contains("(health: starting)") }
 
-  var check: ServiceHealth.Check {
-    if status.contains("(unhealthy)") { return .failing }
-    if status.contains("(health: starting)") { return .starting }
-    return status.contains("(healthy)") ? .passing : .absent
-  }
+  var hasHealthCheck: Bool { !isHealthy || status.contains("(healthy)") }
+
+  func isNamed(_ name: String) -> Bool { names?.contains("/\(name)") == true }
 }
 
 /// The response to `GET /containers/ID/json`.
@@ -71,15 +53,6 @@ struct ContainerDetails: Decodable {
   struct State: Decodable {
     /// Why Docker could not start it; empty otherwise.
     var error: String?
-  }
-}
-
-/// The response to `GET /images/ID/json`.
-struct ImageDetails: Decodable {
-  var config: Config?
-
-  struct Config: Decodable {
-    var labels: [String: String]?
   }
 }
 

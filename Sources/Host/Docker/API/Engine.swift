@@ -59,10 +59,6 @@ public struct Engine: Sendable {
     try await decode(ContainerDetails.self, from: "/containers/\(container)/json")
   }
 
-  func labels(ofImage id: String) async throws(ConnectionFailure) -> [String: String] {
-    try await decode(ImageDetails.self, from: "/images/\(id)/json").config?.labels ?? [:]
-  }
-
   /// Docker's recent events, oldest first. Docker keeps only its last 256 events.
   func events(inTheLast period: Duration, _ filters: Filters) async throws(ConnectionFailure) -> [ContainerEvent] {
     let now = Duration.wallClock
@@ -85,10 +81,9 @@ public struct Engine: Sendable {
     try await decode([SwarmNode].self, from: "/nodes")
   }
 
-  /// The tasks of these services, including the last few tasks of each replica that have ended.
-  func tasks(of services: [SwarmService]) async throws(ConnectionFailure) -> [SwarmTask] {
-    guard !services.isEmpty else { return [] }
-    return try await decode([SwarmTask].self, from: "/tasks?\(Self.query(["service": services.map(\.id)]))")
+  /// The tasks of a service, including the last few tasks of each replica that have ended.
+  func tasks(of service: SwarmService) async throws(ConnectionFailure) -> [SwarmTask] {
+    try await decode([SwarmTask].self, from: "/tasks?\(Self.query(["service": [service.id]]))")
   }
 
   // MARK: Requests

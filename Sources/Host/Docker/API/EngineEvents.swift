@@ -1,42 +1,30 @@
+import Configuration
 import HostTools
 import NetworkTypes
 import Watches
 
 /// Docker's stream of events, which wakes a check as soon as something has changed. Its content is never read.
 public struct EngineEvents: Sendable {
-  /// What the stream reports. It also ends when dockerd does.
-  public enum Topic: Sendable {
-    /// No events. The stream then shows only the end of dockerd.
-    case nothing
-    /// The start and the end of the containers of this Swarm service.
-    case service(String)
-    /// All changes of containers, services, and nodes.
-    case everything
-
-    fileprivate var filters: Engine.Filters {
-      let lifecycle = ["start", "kill", "die", "health_status", "pause", "unpause"]
-      return switch self {
-      case .nothing: ["event": ["none"]]
-      case .service(let name): ["event": lifecycle, "label": ["\(Container.swarmServiceLabel)=\(name)"]]
-      case .everything:
-        ["event": lifecycle + ["create", "destroy", "update", "remove"], "type": ["container", "service", "node"]]
-      }
-    }
-  }
-
   /// The delay before a stream that has ended is opened again. dockerd may be stopping, or a proxy for its socket may
   /// not allow this request.
   private static let backoff = Duration.seconds(120)
 
   private let engine: Engine
-  private let topic: Topic
+  private let filters: Engine.Filters
   /// The watch on the open stream; nil while there is no stream.
   public private(set) var watch: ChangeWatch?
   private var nextAttempt = Instant.now()
 
-  public init(of engine: Engine, about topic: Topic) {
+  /// - Parameter workload: the containers whose changes matter. With nil, the stream shows only the end of dockerd.
+  public init(of engine: Engine, about workload: ClusterConfiguration.DockerWorkload?) {
     self.engine = engine
-    self.topic = topic
+    let lifecycle = ["start", "kill", "die", "health_status", "pause", "unpause"]
+    filters =
+      switch workload {
+      case nil: ["event": ["none"]]
+      case .service(let name): ["event": lifecycle, "label": [SwarmService.containerLabel(of: name)]]
+      case .container(let name): ["event": lifecycle, "container": [name]]
+      }
   }
 
   /// Opens the stream if there is none.
@@ -53,7 +41,7 @@ public struct EngineEvents: Sendable {
       return
     }
     guard watch == nil, nextAttempt <= .now(), engine.socketGuard.claimEventStream() else { return }
-    let request = "GET /events?\(Engine.query(topic.filters)) HTTP/1.0\r\nHost: docker\r\n\r\n"
+    let request = "GET /events?\(Engine.query(filters)) HTTP/1.0\r\nHost: docker\r\n\r\n"
     watch = .response(to: request, at: engine.socket)
   }
 

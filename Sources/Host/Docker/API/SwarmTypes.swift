@@ -25,11 +25,9 @@ public struct SwarmInfo: Decodable, Sendable {
 /// An element of `GET /nodes`.
 public struct SwarmNode: Decodable, Sendable {
   var id: String
-  var createdAt: String?
   var spec: Spec
   /// Empty until the node has joined.
   var description: Description?
-  var status: Status?
   /// Nil for a worker.
   var managerStatus: ManagerStatus?
 
@@ -54,70 +52,44 @@ public struct SwarmNode: Decodable, Sendable {
     var labels: [String: String]?
   }
 
-  struct Status: Decodable, Sendable {
-    /// Any address from which the node has connected.
-    var addr: String?
-  }
-
   struct ManagerStatus: Decodable, Sendable {
-    /// The address that it advertises, with a port.
-    var addr: String?
     var reachability: String?
     var leader: Bool?
   }
 
   var hostName: String { description?.hostname ?? id }
-  var shortHostName: String { String(hostName.prefix { $0 != "." }) }
   var isActive: Bool { spec.availability == "active" }
   var isManager: Bool { managerStatus != nil }
   var isReachableManager: Bool { managerStatus?.reachability == "reachable" }
   var isLeader: Bool { managerStatus?.leader == true }
-
-  /// The node's address for vipd: its label `vipd.address`, or else the address that the Swarm uses. The label may list
-  /// several addresses, separated by commas.
-  var address: String? { spec.labels?["vipd.address"] ?? managerStatus?.addr?.withoutPort ?? status?.addr }
 }
 
 /// An element of `GET /services`.
 public struct SwarmService: Decodable, Sendable {
   var id: String
-  var createdAt: String?
   var spec: Spec
   var endpoint: Endpoint?
   var serviceStatus: Status?
 
   struct Spec: Decodable, Sendable {
     var name: String
-    var labels: [String: String]?
     var taskTemplate: TaskTemplate?
     var mode: Mode?
   }
 
   struct TaskTemplate: Decodable, Sendable {
-    var containerSpec: ContainerSpec?
     var placement: Placement?
-  }
-
-  struct ContainerSpec: Decodable, Sendable {
-    var labels: [String: String]?
   }
 
   struct Placement: Decodable, Sendable {
     var constraints: [String]?
-    /// The maximum number of replicas on one node; 0 for no limit.
-    var maxReplicas: Int?
   }
 
   struct Mode: Decodable, Sendable {
-    var replicated: Replicated?
     var global: Global?
   }
 
   struct Global: Decodable, Sendable {}
-
-  struct Replicated: Decodable, Sendable {
-    var replicas: Int?
-  }
 
   struct Endpoint: Decodable, Sendable {
     var ports: [Port]?
@@ -135,12 +107,9 @@ public struct SwarmService: Decodable, Sendable {
   }
 
   var name: String { spec.name }
-  /// The wanted number of replicas; nil for a global service, which runs on every eligible node.
-  var replicas: Int? { spec.mode?.replicated?.replicas }
-  /// The labels that the service gives to its containers. A Swarm worker can see only these labels.
-  var containerLabels: [String: String] { spec.taskTemplate?.containerSpec?.labels ?? [:] }
-  /// The service's own labels, merged with `containerLabels`. The labels of its image are not included.
-  var labels: [String: String] { containerLabels.merging(spec.labels ?? [:]) { _, ofService in ofService } }
+
+  /// The label of the containers of a service, as a filter. Any other container can have it too.
+  static func containerLabel(of service: String) -> String { "com.docker.swarm.service.name=\(service)" }
 }
 
 /// An element of `GET /tasks`: one attempt to run one replica.

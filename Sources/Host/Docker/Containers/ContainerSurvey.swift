@@ -1,7 +1,8 @@
+import Configuration
 import Glibc
 import HTTPClient
 
-/// The containers of some services on this host, and which of them are about to end. This needs no Swarm quorum.
+/// The containers of one workload on this host, and which of them are about to end. This needs no Swarm quorum.
 ///
 /// Each request names the containers that it is about. So no other container can make a response too large to read.
 public struct ContainerSurvey: Sendable {
@@ -17,38 +18,35 @@ public struct ContainerSurvey: Sendable {
   /// After this time, a container that still runs has ignored the signal to stop.
   static let maxStopTime = Duration.seconds(60)
 
-  /// Each service's containers, by the service's name. The newest container comes first.
-  var containers: [String: [Container]] = [:]
+  /// The newest container comes first.
+  var containers: [Container] = []
   var lifecycles: [Container.ID: Lifecycle] = [:]
-  /// Why Docker could not start a container, such as a port that is in use.
-  var startErrors: [Container.ID: String] = [:]
+  /// Why Docker could not start the newest container, such as a port that is in use.
+  var startError: String?
 }
 
 extension Engine {
-  /// Surveys one service of the Swarm.
-  public func survey(service: String) async throws(ConnectionFailure) -> ContainerSurvey {
-    let tasks = try await taskContainers(["label": ["\(Container.swarmServiceLabel)=\(service)"]])
-    return await survey([service: tasks])
-  }
-
-  /// Only the containers that the Swarm has made. Their labels do not show that, because an image can have any label.
-  func taskContainers(_ filters: Filters) async throws(ConnectionFailure) -> [Container] {
-    var filters = filters
-    filters["is-task"] = ["true"]
-    return try await containers(filters)
-  }
-
-  /// Completes a list of containers with their lifecycles and start errors. A proxy for Docker's socket may refuse the
-  /// requests for these, and the survey then has only the list.
-  func survey(_ containers: [String: [Container]]) async -> ContainerSurvey {
-    var survey = ContainerSurvey(containers: containers)
-    let running = containers.values.joined().filter(\.isRunning)
+  /// Surveys a workload. A proxy for Docker's socket may refuse the requests for events and details, and the survey then
+  /// has only the list of containers.
+  public func survey(_ workload: ClusterConfiguration.DockerWorkload) async throws(ConnectionFailure) -> ContainerSurvey
+  {
+    var survey = ContainerSurvey(containers: try await containers(of: workload))
+    let running = survey.containers.filter(\.isRunning)
     survey.lifecycles = (try? await lifecycles(of: running.map(\.id))) ?? [:]
-    for newest in containers.values.compactMap(\.first) where !newest.isRunning {
-      guard let error = try? await details(of: newest.id).state?.error, !error.isEmpty else { continue }
-      survey.startErrors[newest.id] = error
-    }
+    guard let newest = survey.containers.first, !newest.isRunning else { return survey }
+    if let error = try? await details(of: newest.id).state?.error, !error.isEmpty { survey.startError = error }
     return survey
+  }
+
+  func containers(of workload: ClusterConfiguration.DockerWorkload) async throws(ConnectionFailure) -> [Container] {
+    switch workload {
+    case .service(let name):
+      // The label alone does not show that the Swarm has made a container, because an image can have any label.
+      return try await containers(["is-task": ["true"], "label": [SwarmService.containerLabel(of: name)]])
+    case .container(let name):
+      // Docker's filter is a regular expression, in which a name's dots match any character.
+      return try await containers(["name": ["^/?\(name)$"]]).filter { $0.isNamed(name) }
+    }
   }
 
   /// The lifecycles of these containers, from Docker's recent events. Only the events show that a container is

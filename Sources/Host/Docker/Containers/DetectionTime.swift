@@ -1,8 +1,8 @@
-// How long Docker needs to notice that a container hangs. A label's address stays with the container until then.
+// How long Docker needs to notice that a container hangs. Its tracker passes until then.
 
 import Configuration
 
-/// The timers of one labeled container's health check.
+/// The timers of one container's health check.
 public struct DetectionTime: Sendable {
   public var container: String
   /// From checks that fail at once to checks that run into their timeout; nil without a health check.
@@ -10,20 +10,12 @@ public struct DetectionTime: Sendable {
 }
 
 extension Engine {
-  /// The detection times of those containers that ask for an address, themselves or through their Swarm service.
-  public func detectionTimes(of containers: [Container], services: [SwarmService]) async -> [DetectionTime] {
-    let labeledServices = services.filter { $0.labels[LabeledService.addressLabel] != nil }.map(\.name)
-    var times: [DetectionTime] = []
-    for container in containers {
-      let isOfLabeledService = labeledServices.contains { $0 == container.labels?[Container.swarmServiceLabel] }
-      guard isOfLabeledService || container.labels?[LabeledService.addressLabel] != nil else { continue }
-      if container.check == .absent {
-        times.append(DetectionTime(container: container.name))
-      } else if let check = try? await details(of: container.id).config?.healthcheck {
-        times.append(DetectionTime(container: container.name, range: check.detectionTime))
-      }
-    }
-    return times
+  /// The detection time of the container with this name; nil if it is not running, or if Docker does not say.
+  public func detectionTime(ofContainer name: String) async -> DetectionTime? {
+    guard let container = try? await containers(of: .container(name)).first, container.isRunning else { return nil }
+    guard container.hasHealthCheck else { return DetectionTime(container: name) }
+    guard let check = try? await details(of: container.id).config?.healthcheck else { return nil }
+    return DetectionTime(container: name, range: check.detectionTime)
   }
 }
 

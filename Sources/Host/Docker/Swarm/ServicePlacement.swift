@@ -70,7 +70,7 @@ extension SwarmClient {
     guard case .manager(let ownID, let nodes) = role else { return nil }
     let services = try await engine.services()
     if let service = services.first(where: { $0.name == name }) {
-      return ServicePlacement(of: service, tasks: try await engine.tasks(of: [service]), on: ownID, among: nodes)
+      return ServicePlacement(of: service, tasks: try await engine.tasks(of: service), on: ownID, among: nodes)
     }
     return ServicePlacement(missing: name, among: services.map(\.name).sorted())
   }

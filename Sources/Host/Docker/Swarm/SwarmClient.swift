@@ -30,8 +30,6 @@ public final class SwarmClient: Sendable {
     case noSwarm
   }
 
-  static let noSwarmReason = "this node is not in a Swarm"
-
   public let engine: Engine
   /// This node's ID, while it is a working manager. A node that joins again gets a new one.
   private let knownID = Mutex<String?>(nil)
@@ -51,7 +49,7 @@ public final class SwarmClient: Sendable {
       switch try await role() {
       case .manager(let ownID, let nodes): return Self.snapshot(of: ownID, among: nodes)
       case .noManager(let reason): return SwarmSnapshot(meaning: .unhealthy, words: reason)
-      case .noSwarm: return SwarmSnapshot(meaning: .unhealthy, words: Self.noSwarmReason)
+      case .noSwarm: return SwarmSnapshot(meaning: .unhealthy, words: "this node is not in a Swarm")
       }
     } catch {
       if engine.showsShutdown(error) { return SwarmSnapshot(meaning: .stopping, words: error.reason) }

@@ -5,7 +5,7 @@ import HostTools
 import NetworkTypes
 import Watches
 
-/// The tracker kind `docker`: does dockerd respond in time, and does a service have a healthy container on this host?
+/// The tracker kind `docker`: does dockerd respond in time, and does a workload have a healthy container on this host?
 ///
 /// This uses Docker's API, because a dockerd process can also be stopped, deadlocked, or starting, which takes seconds.
 struct DockerProbe: Probe {
@@ -16,8 +16,9 @@ struct DockerProbe: Probe {
   private let isInMesh: Bool
   private var request: OpenRequest<Response>
   private var events: EngineEvents
-  // The judge and the placements are nil if the check has no service.
+  /// Nil if Docker only has to respond.
   private var judge: ServiceJudge?
+  /// Nil unless the workload is a Swarm service.
   private var placements: PlacementCache?
   /// The first process of the healthy container. When it ends, the next check runs early.
   private var watchedProcess: WatchedProcess?
@@ -31,12 +32,12 @@ struct DockerProbe: Probe {
   ) {
     engine = Engine(socket: check.socket, table: table)
     isInMesh = mesh != nil
-    judge = check.service.map(ServiceJudge.init)
+    judge = check.workload.map(ServiceJudge.init)
     placements = check.service.map { [engine] in PlacementCache(of: $0, asking: SwarmClient(engine)) }
-    events = EngineEvents(of: engine, about: check.service.map(EngineEvents.Topic.service) ?? .nothing)
-    let serviceToSurvey = isInMesh ? nil : check.service
+    events = EngineEvents(of: engine, about: check.workload)
+    let surveyed = isInMesh ? nil : check.workload
     // A stopped dockerd queues every request, and 4095 of them fill the queue.
-    request = OpenRequest(timeout: timeout) { [engine] in Run { await Self.ask(engine, about: serviceToSurvey) } }
+    request = OpenRequest(timeout: timeout) { [engine] in Run { await Self.ask(engine, about: surveyed) } }
   }
 
   mutating func check() async -> CheckResult {
@@ -63,11 +64,11 @@ struct DockerProbe: Probe {
     placements?.forget()
   }
 
-  private static func ask(_ engine: Engine, about service: String?) async -> Response {
+  private static func ask(_ engine: Engine, about workload: ClusterConfiguration.DockerWorkload?) async -> Response {
     do throws(ConnectionFailure) {
       try await engine.ping()
-      guard let service else { return .success(nil) }
-      return .success(try await engine.survey(service: service))
+      guard let workload else { return .success(nil) }
+      return .success(try await engine.survey(workload))
     } catch {
       return .failure(error)
     }

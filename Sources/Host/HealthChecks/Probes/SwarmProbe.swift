@@ -16,7 +16,7 @@ struct SwarmProbe: Probe {
 
   init(_ check: ClusterConfiguration.SwarmCheck, timeout: Duration, wasHealthy: Bool) {
     swarm = SwarmClient(Engine(socket: check.socket))
-    events = EngineEvents(of: swarm.engine, about: .nothing)
+    events = EngineEvents(of: swarm.engine, about: nil)
     health = SwarmHealth(gracePeriod: check.gracePeriod, wasHealthy: wasHealthy)
     // dockerd continues to process a request after its client has disconnected.
     request = OpenRequest(timeout: timeout) { [swarm] in Run { await swarm.snapshot() } }

@@ -60,7 +60,7 @@ struct CheckCommand: AsyncParsableCommand {
 
   private func isUsableByHelpers(_ outcome: ClusterFile.Outcome, on interfaces: [HostInterface]) async -> Bool {
     guard let configuration = outcome.configuration else { return false }
-    // With `nodes: swarm`, the file does not name this host.
+    // With `vipd --node`, the host need not have an address of the file.
     let own = try? configuration.node(holding: Set(interfaces.flatMap(\.addresses).map(\.ip)))
     let access = HelperAccess(configuration, on: own.map { [$0] } ?? configuration.nodes)
     guard let problem = await access.unreadableFile() ?? access.untrustedFile else { return true }
@@ -70,7 +70,7 @@ struct CheckCommand: AsyncParsableCommand {
 
   /// Warns if the host's own file has no node for this host, as with an example that was not edited.
   private func warnIfNoNode(of outcome: ClusterFile.Outcome, on interfaces: [HostInterface]) {
-    guard let configuration = outcome.configuration, !outcome.followsSwarm else { return }
+    guard let configuration = outcome.configuration else { return }
     do throws(NodeSearchError) {
       _ = try configuration.node(holding: Set(interfaces.flatMap(\.addresses).map(\.ip)))
     } catch {

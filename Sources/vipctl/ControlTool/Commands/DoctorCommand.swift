@@ -1,10 +1,8 @@
 import ArgumentParser
 import Configuration
 import ConfigurationFiles
-import Docker
 import Doctor
 import Glibc
-import HTTPClient
 import HostTools
 import NetworkTypes
 import ProblemTypes
@@ -95,8 +93,7 @@ struct DoctorCommand: AsyncParsableCommand {
     }
     let text: String
     do {
-      // A vipd that runs without a cluster file reports its command line in place of a path.
-      text = try DaemonArguments(description: path)?.fileText ?? ClusterFile.text(ofFileAt: path)
+      text = try ClusterFile.text(ofFileAt: path)
     } catch {
       return unusable(
         "it cannot be read: \(error)",
@@ -104,22 +101,7 @@ struct DoctorCommand: AsyncParsableCommand {
         fix: Self.fix(forUnreadable: path))
     }
     let interfaces = HostInterface.all()
-    func parse(managers: [SwarmManager]? = nil) -> ClusterFile.Outcome {
-      ClusterFile.parse(
-        bytes: Array(text.utf8), fileName: path, managers: managers, localOnly: interfaces.localOnlyAddresses)
-    }
-    var outcome = parse()
-    if outcome.followsSwarm {
-      var managers = await askDockerForManagers()
-      // Without access to Docker, the running vipd knows the managers.
-      if managers.isEmpty { managers = status?.swarmManagers ?? [] }
-      guard !managers.isEmpty else {
-        return unusable(
-          "nodes: swarm: this host is not a manager of a Docker Swarm, or Docker does not respond",
-          why: "vipd does not start without the list of managers", fix: "docker node ls")
-      }
-      outcome = parse(managers: managers)
-    }
+    let outcome = ClusterFile.parse(bytes: Array(text.utf8), fileName: path, localOnly: interfaces.localOnlyAddresses)
     guard let configuration = outcome.configuration else {
       let first = outcome.diagnostics.first { $0.severity == .error }
       return unusable(
@@ -133,9 +115,8 @@ struct DoctorCommand: AsyncParsableCommand {
       return unusable(
         "\(error)", why: "vipd does not start on a host that is not in its cluster file", fix: "ip -brief address")
     }
-    let withLabels = LabelTable(configuration, services: status?.labeledServices ?? []).cluster
     let context = DoctorContext(
-      configuration: withLabels, file: DoctorContext.File(path: path, digest: outcome.digest), node: ownNode,
+      configuration: configuration, file: DoctorContext.File(path: path, digest: outcome.digest), node: ownNode,
       interfaces: interfaces, status: status)
     return await runDoctor(in: context)
   }
@@ -145,19 +126,8 @@ struct DoctorCommand: AsyncParsableCommand {
     if isatty(STDERR_FILENO) == 1, doctor.listening > .zero {
       Terminal.report("listening on the network for \(doctor.listening.inWords) …")
     }
-    return await doctor.findings(docker: await DockerFacts(asking: engine))
+    return await doctor.findings(docker: await DockerFacts(for: context, timeout: daemon.timeout.duration))
   }
-
-  /// The managers of this host's Swarm, as vipd finds them. Empty if this host is not a manager, or Docker does not
-  /// respond.
-  private func askDockerForManagers() async -> [SwarmManager] {
-    guard case .managers(let all, _) = await SwarmClient(engine).membership() else {
-      return []
-    }
-    return all
-  }
-
-  private var engine: Engine { Engine(timeout: daemon.timeout.duration) }
 
   private func findOwnNode(
     _ configuration: ClusterConfiguration, _ interfaces: [HostInterface], _ status: NodeStatus?
@@ -182,7 +152,7 @@ extension Problem {
   /// This finding for a vipd in a container. The admin pastes commands into the host's shell, where neither vipctl nor
   /// the cluster file exists.
   ///
-  /// - Parameter file: a path in the container, or the arguments that stand for a file.
+  /// - Parameter file: a path in the container.
   fileprivate func inContainer(file: String) -> Problem {
     let container = "$(docker ps -qf label=org.opencontainers.image.title=vipd)"
     var finding = self
@@ -196,33 +166,10 @@ extension Problem {
     }
     finding.fix.commands = fix.commands.compactMap { command in
       let usesFile = command.contains(file.shellWord)
-      if usesFile, DaemonArguments(description: file) != nil { return nil }
       if command == "systemctl status vipd", fix.host == nil { return "docker logs --tail 20 \(container)" }
       let plain = command.trimmingPrefix("sudo ")
       return usesFile || plain.hasPrefix("vipctl ") ? "docker exec \(container) \(plain)" : command
     }
     return finding
-  }
-}
-
-extension NodeStatus {
-  /// The running vipd's nodes as managers of a Swarm, in the file's order.
-  fileprivate var swarmManagers: [SwarmManager] {
-    (nodeNames ?? []).enumerated().compactMap { index, name in
-      var known = peers.filter { $0.node == name }.map(\.address)
-      if name == node { known += addresses ?? [] }
-      let list = known.joined(separator: ",")
-      return list.isEmpty ? nil : SwarmManager(id: name, hostName: name, address: list, order: index, joined: "")
-    }
-  }
-
-  /// The services whose labels vipd has accepted. Their virtual routers are not in the cluster file.
-  fileprivate var labeledServices: [LabeledService] {
-    let labeled = virtualRouters.compactMap { router in
-      router.service.map { service in (service, router.addresses.map(\.address)) }
-    }
-    return Dictionary(labeled, uniquingKeysWith: +).map { name, addresses in
-      LabeledService(name: name, addresses: addresses.joined(separator: ","), created: "")
-    }
   }
 }

@@ -58,13 +58,11 @@ struct MoveCommand: AsyncParsableCommand {
       let configured = status.virtualRouters.filter { $0.name == router.virtualRouter }.flatMap(\.addresses)
       let ips = configured.compactMap { InterfaceAddress($0.address)?.ip }
       return addresses.contains { word in
-        word == router.virtualRouter || word == router.service || ips.contains { $0 == IPAddress(word) }
+        word == router.virtualRouter || ips.contains { $0 == IPAddress(word) }
       }
     }
     guard let report = status.nodes?.first(where: { $0.node == node })?.report else { return true }
-    guard let role = report.virtualRouters.first(where: { $0.name == router.virtualRouter }) else { return false }
-    let lacksContainer = router.service != nil && role.state == .initialize
-    return !lacksContainer
+    return report.virtualRouters.contains { $0.name == router.virtualRouter }
   }
 
   /// Throws if an address has left the target again, so that `vipctl move NODE && reboot` does not reboot its holder.

@@ -15,7 +15,7 @@ struct OverviewPage {
   var text: String {
     let layout = AddressEntries(status.clusterSummary, routers: status.virtualRouters)
     let parts = [
-      heading(with: layout.general), table(of: layout.entries), unusedLabels, unverified, pins, reasonsToWait,
+      heading(with: layout.general), table(of: layout.entries), unverified, pins, reasonsToWait,
       oldConnections, lastMoveLine,
     ]
     return parts.filter { !$0.isEmpty }.joined(separator: "\n")
@@ -42,7 +42,7 @@ struct OverviewPage {
       guard router.state == .backup, router.problem == nil, let holder = router.activeRouter else { return false }
       return holder.priority < router.effectivePriority
     }
-    let facts = routers.map { router in (router.service ?? router.name, router.reason) }
+    let facts = routers.map { router in (router.name, router.reason) }
     return paragraphs(facts) { names, reason in "\(names): \(reason)" }
   }
 
@@ -73,15 +73,6 @@ struct OverviewPage {
       let subjects = facts.filter { $0.fact == fact }.map(\.subject).uniqued
       return style.paragraph(text(subjects.inWords, fact), width: width)
     }.joined()
-  }
-
-  private var unusedLabels: String {
-    // A refused or missing label has its own line.
-    guard !status.health.problems.contains(where: { [.label, .noLabel].contains($0.kind) }) else { return "" }
-    guard let ranges = status.labels?.ranges, status.virtualRouters.allSatisfy({ $0.service == nil }) else { return "" }
-    let text =
-      "no service has an address here; give one the label vipd.address under `labels` in its stack or Compose file, with one of \(ranges.joined(separator: ", "))"
-    return style.paragraph(text, width: width)
   }
 
   private var oldConnections: String {
@@ -133,7 +124,7 @@ struct OverviewPage {
     let state = TextTable.Cell(
       summary.state.rawValue.replacing("_", with: " "), summary.state.isFailure ? .bad : .plain)
     let cells: [TextTable.Cell] = [
-      .init(summary.service ?? summary.virtualRouter),
+      .init(summary.virtualRouter),
       .init(isUnknown ? "unknown" : holders, summary.holders.count == 1 ? .bold : .bad),
       .init(summary.since?.ageInWords ?? "–"),
       .init(isUnknown ? "unknown" : summary.nextInWords, summary.isReady ? .plain : .warning),
@@ -155,8 +146,7 @@ extension NodeStatus {
   /// For each virtual router that this node holds: which node is next, and whether it is ready.
   var successorLines: [String] {
     clusterSummary.addresses.filter { $0.holders == [node] }.map { address in
-      let name = address.service == nil ? address.virtualRouter : address.title
-      return printable("\(name): \(address.successorSentence)")
+      printable("\(address.virtualRouter): \(address.successorSentence)")
     }
   }
 }

@@ -79,8 +79,11 @@ extension ClusterConfiguration.Tracker {
     case .file: return []
     case .interface(let name): return ["ip -brief link show dev \(name.shellWord)"]
     case .docker(let check):
-      guard let service = check.service else { return ["docker info"] }
-      return ["docker service ls", "docker ps --all --filter name=\(service.shellWord)"]
+      switch check.workload {
+      case nil: return ["docker info"]
+      case .service(let name): return ["docker service ls", "docker ps --all --filter name=\(name.shellWord)"]
+      case .container: return ["docker ps --all"]
+      }
     case .swarm: return ["docker node ls"]
     }
   }

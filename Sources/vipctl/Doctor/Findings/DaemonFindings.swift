@@ -106,7 +106,6 @@ struct DaemonFindings: Sendable {
     case .noKey, .wrongKey:
       "the nodes cannot communicate, so moves are slower, and a broken standby goes unnoticed"
     case .exposedSecret: "a user who has the key can move the addresses"
-    case .label: "a service may lack an address that it has requested"
     case .drainedNode: "it takes over only if no other node can"
     case .failedAlert: "you may not be told of an outage"
     case .demoted: "it takes over only if no healthy node can"
@@ -126,7 +125,6 @@ struct DaemonFindings: Sendable {
     case .wrongKey: ["vipctl status --details"]
     case .noKey, .exposedSecret, .stateDisk, .restartNeeded, .unreadableFile: []
     case .closedPort: ["ss --listening --tcp --numeric"]
-    case .label: ["docker ps --all"]
     case .drainedNode, .demoted: ["vipctl history"]
     case .severalHolders, .splitBrain: [Problem.showAdvertisements]
     case .cutOff, .nodeAddress, .addressConflict: ["ip -brief address"]
@@ -214,8 +212,7 @@ struct DaemonFindings: Sendable {
 
   // MARK: Trackers
 
-  static let trackerAdvice =
-    "repair what it checks, or correct the check in the cluster file or in vipd's arguments"
+  static let trackerAdvice = "repair what it checks, or correct the check in the cluster file"
 
   /// Whether a tracker was never up since vipd started. The mistake is then in the file, or in the host's setup.
   private func hasNeverPassed(_ tracker: TrackerStatus) -> Bool {

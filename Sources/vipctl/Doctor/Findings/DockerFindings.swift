@@ -17,15 +17,19 @@ public struct DockerFacts: Sendable {
 extension DockerFacts {
   /// Asks Docker, and leaves empty whatever it cannot find out. Most hosts have no Docker, and a check that needs it
   /// reports its failure itself.
-  public init(asking engine: Engine) async {
+  public init(for context: DoctorContext, timeout: Duration) async {
+    for case .docker(let check) in context.trackers.map(\.kind).uniqued {
+      guard let name = check.container else { continue }
+      let time = await Engine(socket: check.socket, timeout: timeout).detectionTime(ofContainer: name)
+      if let time { detectionTimes.append(time) }
+    }
+    let engine = Engine(timeout: timeout)
     guard let swarm = try? await engine.swarmInfo() else { return }
     containers = (try? await engine.runningContainers()) ?? []
-    let services = swarm.controlAvailable ? (try? await engine.services()) ?? [] : []
-    detectionTimes = await engine.detectionTimes(of: containers, services: services)
     guard swarm.controlAvailable else { return }
     nodeAddresses = swarm.nodeAddresses
     networks = (try? await engine.networks()) ?? []
-    meshServices = services.compactMap(MeshService.init)
+    meshServices = ((try? await engine.services()) ?? []).compactMap(MeshService.init)
   }
 }
 
@@ -46,12 +50,12 @@ struct DockerFindings {
     let command = "docker inspect --format '{{json .Config.Healthcheck}}' \(time.container.shellWord)"
     guard let range = time.range else {
       return Problem(
-        .label, .warning, subject, seen: "it has no health check", why: "if it hangs, it keeps its address",
+        .tracker, .warning, subject, seen: "it has no health check", why: "if it hangs, the address stays on this node",
         advice: "add `healthcheck: {test: COMMAND, \(timers)}` to its service", fix: [command])
     }
     guard range.upperBound > .seconds(30) else { return nil }
     return Problem(
-      .label, .warning, subject,
+      .tracker, .warning, subject,
       seen: "its health check needs \(range.lowerBound.inWords) to \(range.upperBound.inWords) to notice a hang",
       why: "clients get no answer until then", advice: "add `healthcheck: {\(timers)}` to its service", fix: [command])
   }
@@ -67,7 +71,7 @@ struct DockerFindings {
       .clusterFile, .warning, "tracker \(tracker.name)",
       seen: "\(target) is answered by docker-proxy, and not by the container \(publisher.name)",
       why: "the check passes even if the service in the container is dead",
-      advice: "use an `http` tracker, or give the container a Docker health check and the label vipd.address",
+      advice: "use an `http` tracker, or give the container a Docker health check, and use a `docker` tracker",
       fix: ["docker port \(publisher.name.shellWord)"])
   }
 

@@ -9,13 +9,16 @@ public struct EngineState: Sendable, Hashable {
   /// The status and the body of the response for each path.
   public var answers: [String: String]
 
-  /// In place of a path: the list of the containers that are not tasks of a Swarm.
-  public static let plainContainers = "plain-containers"
-
   /// A manager of a Swarm that works.
   ///
-  /// - Parameter container: the state of the only service's container; nil for no container.
-  public init(container: String? = "running") {
+  /// - Parameters:
+  ///   - container: the state of the only container; nil for no container.
+  ///   - names: that container's names.
+  public init(container: String? = "running", names: [String] = []) {
+    let paths = names.map { "/\($0)" }
+    let listed = container.map { state in
+      #"{"Id":"only-container","Names":\#(paths),"State":"\#(state)","Status":"\#(state) for 3 minutes"}"#
+    }
     answers = [
       "/_ping": "200 OK",
       "/info": #"200 {"Swarm":{"NodeID":"me","LocalNodeState":"active","ControlAvailable":true,"Error":""}}"#,
@@ -25,9 +28,7 @@ public struct EngineState: Sendable, Hashable {
       {"ID":"other","Spec":{"Availability":"active"},"Description":{"Hostname":"other"},\
       "ManagerStatus":{"Reachability":"reachable","Leader":true}}]
       """,
-      Self.plainContainers: "200 []",
-      "/containers/json":
-        "200 [\(container.map { #"{"Id":"only-container","State":"\#($0)","Status":"\#($0) for 3 minutes"}"# } ?? "")]",
+      "/containers/json": "200 [\(listed ?? "")]",
     ]
   }
 
@@ -36,8 +37,7 @@ public struct EngineState: Sendable, Hashable {
 
   /// Each new state is an event.
   static func answer(to target: Substring, from file: String) -> StubServer.Answer {
-    let excludesTasks = target.contains("is-task%22%3A%5B%22false")
-    let path = excludesTasks ? plainContainers[...] : target.prefix { $0 != "?" }
+    let path = target.prefix { $0 != "?" }
     if path == "/events", !target.contains("until="), let end = file.lastIndex(of: "/") {
       return .changes(in: String(file[...end]))
     }

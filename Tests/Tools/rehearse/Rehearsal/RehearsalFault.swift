@@ -106,7 +106,7 @@ extension ClusterConfiguration.TrackerKind {
       if case .name(let name) = check.match { [.process(name: name)] } else { [] }
     case .http(let check): check.socket == nil && !check.isSecure ? [.service(port: check.service.port)] : []
     case .tcp(let service): [.service(port: service.port)]
-    case .docker(let check): [.engine(socket: check.socket)] + (check.service == nil ? [] : [.container])
+    case .docker(let check): [.engine(socket: check.socket)] + (check.workload == nil ? [] : [.container])
     case .swarm(let check): [.engine(socket: check.socket)]
     case .script(let check): Self.stubs(forCommand: check.words)
     case .unit, .file, .interface: []

@@ -41,7 +41,7 @@ actor RehearsalStubs {
     case .service(let port): processes = [try await node.startHTTPService(port: port)]
     case .container:
       try await start(.service(port: ClusterConfiguration.standardPort), on: node)
-      try node.setEngine(EngineState())
+      try node.setEngine(EngineState(names: containerNames))
     case .process(let name):
       for _ in 0..<requiredCount(of: name) { processes.append(try node.startProcess(named: name)) }
     case .engine(let socket):
@@ -49,14 +49,14 @@ actor RehearsalStubs {
         return notes.append("\(socket): not below /run, so trackers that use it check this machine's container engine")
       }
       // Not named dockerd, because another tracker may look for that process.
-      processes = [try await node.startEngine(named: "engine", socket: socket)]
+      processes = [try await node.startEngine(EngineState(names: containerNames), named: "engine", socket: socket)]
     }
     stubs[node.name, default: [:]][stub] = processes
   }
 
   func kill(_ stub: RehearsalFault.Stub, on node: TestbedNode) async throws {
     if case .container = stub {
-      try node.setEngine(EngineState(container: "exited"))
+      try node.setEngine(EngineState(container: "exited", names: containerNames))
       try await kill(.service(port: ClusterConfiguration.standardPort), on: node)
     }
     let processes = stubs[node.name]?.removeValue(forKey: stub) ?? []
@@ -69,5 +69,12 @@ actor RehearsalStubs {
     configuration.trackers.map { tracker in
       if case .process(let check) = tracker.kind, check.match == .name(name) { check.minimumCount } else { 1 }
     }.max() ?? 1
+  }
+
+  /// The names under which the trackers look for the stub's only container.
+  private var containerNames: [String] {
+    configuration.trackers.compactMap { tracker in
+      if case .docker(let check) = tracker.kind { check.container } else { nil }
+    }
   }
 }

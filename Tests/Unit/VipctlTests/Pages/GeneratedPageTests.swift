@@ -111,7 +111,6 @@ extension NodeStatus {
     status.addressConflicts = [
       AddressConflictStatus(address: "", hardwareAddress: "", interface: "", since: .zero, lastHeard: .zero, claims: 1)
     ]
-    status.virtualRouters[0].service = "proxy"
     status.virtualRouters[0].oneWayLinks = [OneWayLinkStatus(from: "swarm2", to: "swarm1")]
     (status.trackers[0].checks, status.trackers[0].timeouts) = (1, 0)
     (status.peers[0].protocolVersion, status.peers[0].interval) = (3, .seconds(1))
