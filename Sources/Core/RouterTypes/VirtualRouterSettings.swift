@@ -18,10 +18,6 @@ public struct VirtualRouterSettings: Sendable, Hashable {
   public var keepsConnections = false
   /// Whether a node with a failed tracker does not participate, even if no other node can hold the addresses.
   public var releasesWhenUnhealthy = false
-  /// Whether a node that knows no holder leaves the addresses to any host that answers for them. RFC 5227 §2.1
-  public var takesOnlyFreeAddresses = false
-  /// The Docker service whose label has created this virtual router; nil if it comes from the cluster file.
-  public var service: String?
 
   public init() {}
 }

@@ -19,9 +19,7 @@ import VRRP
 
   @Test("These tests cover each setting of a virtual router")
   func noneIsForgotten() {
-    let ofLabels = ["takesOnlyFreeAddresses", "service"]
-    let ofFile = Mirror(reflecting: VirtualRouterSettings()).children.filter { !ofLabels.contains($0.label ?? "") }
-    #expect(ofFile.count == Self.lines.count)
+    #expect(Mirror(reflecting: VirtualRouterSettings()).children.count == Self.lines.count)
     #expect(VirtualRouterSettings().lines == [])
   }
 }
