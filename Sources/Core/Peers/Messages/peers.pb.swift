@@ -393,8 +393,7 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._recheckResponse = newValue}
   }
 
-  /// For display: the time since the sender entered its present role. It is sent even if it is 0, because vipd 0.6
-  /// takes a missing value as unknown.
+  /// For display: the time since the sender entered its present role. It is sent even if it is 0.
   public var roleMilliseconds: UInt64 {
     get {_storage._roleMilliseconds ?? 0}
     set {_uniqueStorage()._roleMilliseconds = newValue}
@@ -802,10 +801,10 @@ public nonisolated struct WireStatus: Sendable {
     /// Clears the value of `crossCheck`. Subsequent reads from it will return its default value.
     public mutating func clearCrossCheck() {self._crossCheck = nil}
 
-    /// The virtual addresses that have not answered. vipd 0.6 does not name them.
+    /// The virtual addresses that have not answered.
     public var failedAddresses: [String] = []
 
-    /// Present only with `failover: true`, and never from vipd 0.6.
+    /// Present only with `failover: true`.
     public var portSurvey: WireStatus.PortSurvey {
       get {_portSurvey ?? WireStatus.PortSurvey()}
       set {_portSurvey = newValue}
@@ -2505,4 +2504,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 4dc73cc717e3f0b7c6d70183a6d79236be0e4528e09f09f419c9840badd3e1ef  peers.proto
+// SHA-256: 24108857f2943e03758b9e3044447b75dff6afa5dbf3245f39882aff79c9886d  peers.proto
