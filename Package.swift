@@ -192,7 +192,7 @@ let package = Package(
       "Tests/Support/FuzzTargets",
       [
         "HostTools", "RouterTypes", "VRRP", "Failover", "Connections", "Peers", "NetworkTypes", "Configuration",
-        "Daemon", "Status", "TextOutput", logging,
+        "ControlAPI", "Daemon", "Status", "TextOutput", logging,
       ]
         + nio,
       exclude: ["Corpus"]),

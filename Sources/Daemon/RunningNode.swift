@@ -286,27 +286,30 @@ extension RunningNode: ControlSource {
   nonisolated var history: History { setup.history }
 
   nonisolated(nonsending) func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure)
-    -> String
+    -> ControlConfirmation
   {
     let view = await watch.view(from: localState())
     return try await execute(command, risks: view.handoverRisks)
   }
 
   /// Commands wait for continuations, which must not resume in the shared thread pool. See ``WorkerThread``.
-  func execute(_ command: ControlCommand, risks: [VRID: HandoverRisks] = [:]) async throws(ControlFailure) -> String {
+  func execute(_ command: ControlCommand, risks: [VRID: HandoverRisks] = [:]) async throws(ControlFailure)
+    -> ControlConfirmation
+  {
     try await withTaskExecutorPreference(loop) { () async throws(ControlFailure) in
       try await dispatch(command, risks: risks)
     }
   }
 
-  private func dispatch(_ command: ControlCommand, risks: [VRID: HandoverRisks]) async throws(ControlFailure) -> String
+  private func dispatch(_ command: ControlCommand, risks: [VRID: HandoverRisks]) async throws(ControlFailure)
+    -> ControlConfirmation
   {
     let drainCommands = DrainCommands(context: context, drains: drains, connections: setup.connections, risks: risks)
     switch command {
-    case .reload: return try await reload()
-    case .compareFiles: return try await reloader.compareFiles()
-    case .drain(let request): return try await drainCommands.drain(request)
-    case .resume: return try await drainCommands.resume()
+    case .reload: return ControlConfirmation(try await reload())
+    case .compareFiles: return ControlConfirmation(try await reloader.compareFiles())
+    case .drain(let request): return ControlConfirmation(try await drainCommands.drain(request))
+    case .resume: return ControlConfirmation(try await drainCommands.resume())
     case .move(let successor, let words):
       return try await MoveHandler(context: context, risks: risks).move(words, to: successor)
     }

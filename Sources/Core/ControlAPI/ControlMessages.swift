@@ -4,8 +4,16 @@
 public struct ControlFailure: Codable, Sendable, Hashable, Error, CustomStringConvertible {
   /// The message, in the form `subject: cause (remedy)`
   public var error: String
+  /// What may become true within seconds, so that the same command succeeds: `port 443 is open on web2`. The command has
+  /// changed nothing. Nil for other errors.
+  public var awaitedCondition: String?
 
   public init(_ error: String) { self.error = error }
+
+  enum CodingKeys: String, CodingKey {
+    case error
+    case awaitedCondition = "awaited_condition"
+  }
 
   public var description: String { error }
 }
@@ -13,6 +21,16 @@ public struct ControlFailure: Codable, Sendable, Hashable, Error, CustomStringCo
 /// The body of the response to a successful command: `{"message": "…"}`.
 public struct ControlConfirmation: Codable, Sendable, Hashable {
   public var message: String
+  /// The names of the virtual routers that a move has chosen; nil for other commands, and from vipd 0.8.
+  public var virtualRouters: [String]?
 
-  public init(_ message: String) { self.message = message }
+  public init(_ message: String, virtualRouters: [String]? = nil) {
+    self.message = message
+    self.virtualRouters = virtualRouters
+  }
+
+  enum CodingKeys: String, CodingKey {
+    case message
+    case virtualRouters = "virtual_routers"
+  }
 }

@@ -84,7 +84,7 @@ struct DrainCommands {
     if let obstacle = driver.checks.drainObstacle {
       throw refusal("\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway")
     }
-    if let risk = driver.checks.drainRefusal(given: risks) { throw refusal(risk) }
+    if let failure = ControlFailure(driver.checks.drainRefusals(given: risks), prefix: refusalPrefix) { throw failure }
   }
 
   /// Waits until this node has handed over the virtual routers in `held`. Returns why that has failed; nil on success.
@@ -128,9 +128,9 @@ struct DrainCommands {
     context.reporter.publish(.daemon, "drained by an admin\(limit)")
   }
 
-  private func refusal(_ cause: String) -> ControlFailure {
-    ControlFailure("\(context.name) was not drained: \(cause)")
-  }
+  private var refusalPrefix: String { "\(context.name) was not drained: " }
+
+  private func refusal(_ cause: String) -> ControlFailure { ControlFailure(refusalPrefix + cause) }
 
   private func confirmation(of request: DrainRequest, handedOver: [VirtualRouterConfiguration]) -> String {
     let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume` or its next boot"

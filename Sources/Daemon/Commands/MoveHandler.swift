@@ -14,10 +14,12 @@ struct MoveHandler {
 
   private var driver: NodeDriver { context.driver }
 
-  /// Returns a message for the admin when the successor has the addresses.
+  /// Returns when the successor has the addresses.
   ///
   /// - Parameter words: addresses, or names of virtual routers. Empty for all that the successor can hold.
-  nonisolated(nonsending) func move(_ words: [String], to successor: String) async throws(ControlFailure) -> String {
+  nonisolated(nonsending) func move(_ words: [String], to successor: String) async throws(ControlFailure)
+    -> ControlConfirmation
+  {
     try context.requireRunning()
     let observer = HandoverObserver(driver: driver)
     let moving = try routers(called: words, for: successor)
@@ -25,17 +27,17 @@ struct MoveHandler {
       if let obstacle = driver.checks.moveObstacle(router.vrid, to: successor) {
         throw ControlFailure("\(router.name): \(obstacle)")
       }
-      if let risk = driver.checks.refusal(toHand: router.vrid, to: successor, given: risks) {
-        throw ControlFailure(risk)
-      }
     }
+    let refusals = moving.compactMap { driver.checks.moveRefusal($0.vrid, to: successor, given: risks) }
+    if let failure = ControlFailure(refusals) { throw failure }
 
     context.reporter.logger.notice("moving \(moving.names) to \(successor)")
     context.reporter.publish(.daemon, "an admin is moving \(moving.names) to \(successor)")
     driver.submit(.move(Set(moving.map(\.vrid)), to: successor), at: observer.begin)
     if let failure = await observer.waitForTakeover(of: moving, by: successor) { throw ControlFailure(failure) }
     await driver.waitForKernel()
-    return "\(successor) holds \(moving.names) until it fails, or until `vipctl resume` on \(successor)"
+    let message = "\(successor) holds \(moving.names) until it fails, or until `vipctl resume` on \(successor)"
+    return ControlConfirmation(message, virtualRouters: moving.map(\.name))
   }
 
   /// The virtual routers that a request means: at least one.

@@ -187,7 +187,7 @@ actor ControlClients {
       cache = nil
     }
     do throws(ControlFailure) {
-      return .json(.ok, ControlConfirmation(try await source.execute(command, with: cluster)))
+      return .json(.ok, try await source.execute(command, with: cluster))
     } catch {
       return .json(.unprocessableEntity, error)
     }

@@ -27,10 +27,8 @@ public protocol ControlSource: Sendable {
   func updateAlerts(with view: ClusterView) -> Bool
 
   /// Executes an admin's command, and returns when it is complete.
-  ///
-  /// - Returns: A message for the admin.
   nonisolated(nonsending) func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure)
-    -> String
+    -> ControlConfirmation
 
   /// The last transitions of this node.
   var history: History { get }

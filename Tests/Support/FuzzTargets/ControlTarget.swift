@@ -1,3 +1,4 @@
+import ControlAPI
 import Daemon
 import Glibc
 import Logging
@@ -115,5 +116,5 @@ struct FittestDaemon: ControlSource {
     do { return try JSON.decode(NodeStatus.self, from: text.utf8) } catch { fatalError("\(error)") }
   }
 
-  func execute(_ command: ControlCommand, with watch: ClusterWatch) async -> String { "done" }
+  func execute(_ command: ControlCommand, with watch: ClusterWatch) async -> ControlConfirmation { .init("done") }
 }

@@ -78,6 +78,7 @@ extension ClusterModel {
     -> Bool
   {
     guard priority > theirs, let configuration = node.configuration(of: vrid) else { return false }
+    if isOnlyDrained(holder: holder, vrid), !isHealthy(node, at: priority, vrid) { return false }
     if priority == 255 || node.pinned.contains(vrid) { return true }
     switch configuration.preemption {
     case .immediate, .after:
@@ -87,6 +88,14 @@ extension ClusterModel {
         || isWorseOff(holder, theirs, than: node, priority, vrid)
     case .never: return isWorseOff(holder, theirs, than: node, priority, vrid)
     }
+  }
+
+  /// Whether a node is Active with an unforced drain, and has no failed tracker.
+  private func isOnlyDrained(holder: NodeModel, _ vrid: VRID) -> Bool {
+    guard holder.drain == false, holder.active[vrid] != nil, let file = holder.configuration(of: vrid) else {
+      return false
+    }
+    return file.trackers.allSatisfy { holder.trackers[$0.tracker] != false }
   }
 
   private func isDamped(_ node: NodeModel, _ vrid: VRID) -> Bool { node.dampedUntil[vrid].map { time < $0 } ?? false }

@@ -50,7 +50,12 @@ final class FakeDaemon: ControlSource {
   func perform(_ action: WatchAction) {}
   func updateAlerts(with view: ClusterView) -> Bool { false }
 
-  func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure) -> String {
+  func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure) -> ControlConfirmation
+  {
+    ControlConfirmation(try await message(for: command))
+  }
+
+  private func message(for command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
     case .reload, .compareFiles: return try await reload().get()
     case .move(let node, let wanted): return ([node] + wanted).joined(separator: " ")

@@ -260,7 +260,7 @@ import VRRP
 extension RunningNode {
   fileprivate func reloadResult() async -> Result<String, ControlFailure> {
     do {
-      return .success(try await execute(.reload))
+      return .success(try await execute(.reload).message)
     } catch {
       return .failure(error)
     }

@@ -92,6 +92,60 @@ struct PortSurveyTests {
     #expect(status.addresses[0].nextInWords == "swarm2, not ready: port 443 is closed")
   }
 
+  @Test("A closed successor is at once not ready, and a risk, while the status stays OK")
+  func firstMinute() {
+    let view = Situation().view
+    #expect(view.summary.level == .ok)
+    #expect(view.summary.addresses[0].nextInWords == "swarm2, not ready: port 443 is closed")
+    #expect(
+      view.handoverRisks.values.first == .init(standbys: ["swarm2": .closedPort("port 443")], alternatives: ["swarm3"]))
+  }
+
+  static let riskRows: [Row] = [
+    Row("its report does not show its resume yet", applies: true) {
+      $0.successor = report(priority: 1, isDrained: true)
+    },
+    Row("the holder's port is closed too") { $0.closeLocalPort() },
+    Row("one node can connect") { $0.other.report.survey(open: ["swarm1", "swarm2"]) },
+    Row("a database's address") { $0.local.elections[0].followsPrimary = true },
+  ]
+
+  @Test("A closed port is a risk only if the holder's is open", arguments: riskRows)
+  func risk(_ row: Row) {
+    #expect(row.situation.view.handoverRisks.values.flatMap(\.standbys.keys) == (row.applies ? ["swarm2"] : []))
+  }
+
+  @Test(
+    "A missing survey is awaited for 3 s after the start of either node of a pair",
+    arguments: ["swarm1", "swarm2"], [2, 3])
+  func missingSurvey(node: String, seconds: Int) {
+    var pair = Situation()
+    pair.other.age = .seconds(9)
+    if node == "swarm1" {
+      pair.local.uptime = .seconds(seconds)
+      pair.local.report.roles[0].reachability?.portSurvey = nil
+    } else {
+      pair.local.elections[0].memberRoles[node] = MemberRole(state: .backup, since: .seconds(seconds))
+      pair.successor.report.roles[0].reachability?.portSurvey = nil
+    }
+    let risk = pair.view.handoverRisks.values.first?.standbys["swarm2"]
+    #expect(risk == (seconds < 3 ? .unsurveyedPort("port 443") : nil))
+  }
+
+  @Test("An address that `verify` has never reached is only unverified, unless something else is wrong with it")
+  func onlyUnverified() {
+    var allowList = Situation()
+    allowList.successor.report.roles[0].reachability?.result = .unreachable
+    var reachedBefore = allowList
+    reachedBefore.successor.report.roles[0].reachability?.hasSucceeded = true
+    var unhealthy = allowList
+    unhealthy.local.report.roles[0].fault = .init("proxy fails", .outage)
+    var conflict = allowList
+    conflict.local.report.health.problems = [Problem(.addressConflict, address: "10.0.10.39", "another host has it")]
+    let summaries = [allowList, reachedBefore, unhealthy, conflict].map(\.view.summary)
+    #expect(summaries.map { $0.isOnlyUnverified($0.addresses[0]) } == [true, false, false, false])
+  }
+
   @Test("The holder surveys the standbys for as long as one of them cannot connect")
   func surveyDuringOutage() {
     var outage = Situation()

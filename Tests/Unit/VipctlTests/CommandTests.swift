@@ -261,7 +261,12 @@ private final class FakeSource: ControlSource {
     .failedOver.summarized
   }
 
-  func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure) -> String {
+  func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure) -> ControlConfirmation
+  {
+    ControlConfirmation(try await message(for: command))
+  }
+
+  private func message(for command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
     case .reload, .compareFiles:
       try? await Task.sleep(for: reloadTime.withLock { $0 })

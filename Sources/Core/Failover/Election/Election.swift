@@ -436,7 +436,7 @@ extension Election {
   private var leavingFitness: Fitness { phase.handover?.keepsAddresses == false ? .absent : conditions.fitness }
 
   /// Returns the successor that this holder would pick if it had the given fitness; nil if it would keep the addresses.
-  /// Withheld members (see ``CheckComparison``) are skipped only if `fitness` is this node's present one.
+  /// Withheld members are skipped only if `fitness` is this node's present one.
   func chooseSuccessor(for fitness: Fitness, except passedOver: Set<Successor> = [], at now: Instant) -> Successor? {
     var candidates = conditions.candidates(at: now)
     candidates.removeAll { passedOver.contains(.member($0.address)) }

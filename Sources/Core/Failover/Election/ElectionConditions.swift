@@ -17,8 +17,8 @@ public struct ElectionConditions: Sendable {
 
   /// The latest state of each peer that has sent a hello about this virtual router.
   public var members: [MemberState] = []
-  /// The members to which this holder must not hand over yet, because they may share its failed check. See
-  /// ``CheckComparison``.
+  /// The members to which this holder must not hand over yet: they may share its failed check (see ``CheckComparison``),
+  /// or they are unhealthy while this holder is only drained.
   public var withheld: [IPAddress] = []
   /// The highest configured priority among the plain peers (keepalived, or a vipd without the key); 0 if there are
   /// none.

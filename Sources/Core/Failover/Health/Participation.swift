@@ -26,6 +26,8 @@ public struct Participation: Sendable {
   public private(set) var ignoredTrackers: [String] = []
   /// Why this node ranks behind the healthy nodes although its checks may pass; nil if it is not demoted.
   public internal(set) var demotion: Demotion?
+  /// Whether an unforced drain is this node's only fault: its checks all pass, and it is not demoted.
+  private(set) var isOnlyDrained = false
   /// The priority that results from the trackers alone.
   private var trackerHealth: EffectivePriority
   /// The failed trackers that ``health`` includes.
@@ -88,6 +90,7 @@ public struct Participation: Sendable {
     let hasNegativeWeight = health.adjustments.contains { $0.weight < 0 }
     let checksPass = health.priority >= healthyPriority && !hasNegativeWeight
     let isHealthy = blocker == nil && checksPass && demotion == nil
+    isOnlyDrained = blocker == .drained(isForced: false) && checksPass && countedFailures.isEmpty && demotion == nil
     let usesPin = isHealthy && isPinned
     priority = usesPin ? max(health.priority, .pinned) : health.priority
     // A last-resort blocker lowers the priority even if `blocker` names a stricter one.

@@ -76,6 +76,7 @@ public struct CommandChecks {
     case .member(let address):
       let isHealthy = router.members.states.current(address, at: now)?.report.fitness.isHealthy == true
       return isHealthy ? nil : "its successor is not healthy\(details)"
+    case nil where router.awaitsHealthySuccessor(at: now): return "its successor is not healthy\(details)"
     case nil: return "no other node can take over\(details)"
     }
   }
@@ -86,28 +87,52 @@ public struct CommandChecks {
     return router.election.chooseSuccessor(for: drained, at: now)
   }
 
-  /// Why a drain would hand addresses to a node that the status warns about, with the remedy; nil if it would not.
-  public func drainRefusal(given risks: [VRID: HandoverRisks]) -> String? {
-    let refusals = node.routers.filter(\.isActive).compactMap { router -> String? in
-      guard case .member(let address) = successorIfDrained(in: router) else { return nil }
-      return refusal(toHand: router.vrid, to: router.name(of: address), given: risks)
+  /// A refusal for each virtual router that a drain would hand to a risky standby.
+  public func drainRefusals(given risks: [VRID: HandoverRisks]) -> [HandoverRefusal] {
+    node.routers.filter(\.isActive).compactMap { router in
+      guard case .member(let address) = successorIfDrained(in: router), let risks = risks[router.vrid] else {
+        return nil
+      }
+      let successor = router.name(of: address)
+      guard let risk = risks.standbys[successor] else { return nil }
+      return refusal(of: successor, in: router, because: risk, suggestsDrain: !risks.alternatives.isEmpty)
     }
-    return refusals.isEmpty ? nil : refusals.joined(separator: "; ")
   }
 
-  /// The status's warning about a successor, with a command that works; nil if there is no warning.
-  public func refusal(toHand vrid: VRID, to successor: String, given risks: [VRID: HandoverRisks]) -> String? {
-    guard let router = node.routers[vrid], let risks = risks[vrid], let warning = risks.warnings[successor] else {
-      return nil
-    }
+  /// Nil unless the target of a move is a risky standby.
+  public func moveRefusal(_ vrid: VRID, to successor: String, given risks: [VRID: HandoverRisks]) -> HandoverRefusal? {
+    guard let router = node.routers[vrid], let risk = risks[vrid]?.standbys[successor] else { return nil }
+    return refusal(of: successor, in: router, because: risk, suggestsDrain: false)
+  }
+
+  /// - Parameter suggestsDrain: whether the command would find a good successor if this one were drained.
+  private func refusal(
+    of successor: String, in router: RouterController, because risk: HandoverRisks.Risk, suggestsDrain: Bool
+  ) -> HandoverRefusal {
     let name = router.configuration.name
-    let cause = "\(name): clients may not reach \(successor), because \(warning)"
-    if let alternative = risks.alternatives.first(where: { moveObstacle(vrid, to: $0) == nil }) {
-      let selection = node.configurations.count > 1 ? " \(name)" : ""
-      return "\(cause) (`vipctl move \(alternative)\(selection)` hands it to a node that is ready)"
+    let warning = "\(name): clients may not reach \(successor)"
+    let detour = suggestsDrain ? "; or run `vipctl drain` on \(successor) first" : ""
+    switch risk {
+    case .unsurveyedPort(let port):
+      return HandoverRefusal(
+        message: "\(name): a vipd has just started, and has not tested \(port) yet (try again in a few seconds)",
+        awaitedCondition: "the nodes have tested \(port)")
+    case .closedPort(let port):
+      let remedy = "repair \(successor): \(HandoverRisks.closedPortAdvice)\(detour)"
+      return HandoverRefusal(
+        message: "\(warning), because \(port) is closed on \(successor) (\(remedy))",
+        awaitedCondition: "\(port) is open on \(successor)")
+    case .noIPContact(let cause):
+      // A pair cannot tell which node is at fault, and a holder that is must be able to leave.
+      let isPair = node.members.count(where: \.isConfigured) == 1
+      let holder = router.holders(at: now).first ?? "the holder"
+      let lastResort =
+        "; if \(holder) is at fault instead, `vipctl drain --force` on \(holder) moves the addresses, "
+        + "but if it is not, that cuts off all clients"
+      return HandoverRefusal(
+        message: "\(warning), because \(cause) (repair \(successor)\(isPair ? lastResort : detour))",
+        awaitedCondition: nil)
     }
-    let holder = router.holders(at: now).first ?? "the holder"
-    return "\(cause) (`vipctl drain --force` on \(holder) gives up the addresses anyway)"
   }
 
   public func isHandingOver(_ vrid: VRID) -> Bool { node.routers[vrid]?.election.phase.handover != nil }

@@ -2,13 +2,35 @@
 ///
 /// The status finds them in the nodes' reports. Only `vipctl drain` and `vipctl move` act on them, by refusing.
 public struct HandoverRisks: Sendable, Equatable {
-  /// What the status says about each such standby, by its name: `port 443 is closed on web2`.
-  public var warnings: [String: String]
+  /// Why a standby should not get the addresses now.
+  public enum Risk: Sendable, Equatable {
+    /// No other node could connect to this port, such as `port 443`, in its last survey.
+    case closedPort(String)
+    /// The port may be closed. A vipd has just started, and its first survey will show that.
+    case unsurveyedPort(String)
+    /// No IP packets pass between the standby and the holder. The value is what the status says about that.
+    case noIPContact(String)
+  }
+
+  /// What to do about a standby whose port is closed.
+  public static let closedPortAdvice =
+    "check its service and its firewall; if the service runs only on the holder, remove `failover`"
+
+  /// The risk of each such standby, by its name.
+  public var standbys: [String: Risk]
   /// The healthy standbys to suggest in their place.
   public var alternatives: [String]
 
-  public init(warnings: [String: String] = [:], alternatives: [String] = []) {
-    self.warnings = warnings
+  public init(standbys: [String: Risk] = [:], alternatives: [String] = []) {
+    self.standbys = standbys
     self.alternatives = alternatives
   }
+}
+
+/// Why `vipctl drain` or `vipctl move` does not hand addresses to a node with one of the ``HandoverRisks``.
+public struct HandoverRefusal: Sendable, Equatable {
+  /// The cause and the remedy, for the admin.
+  public let message: String
+  /// What the next survey may show, which would end the refusal: `port 443 is open on web2`. Nil if waiting does not help.
+  public let awaitedCondition: String?
 }

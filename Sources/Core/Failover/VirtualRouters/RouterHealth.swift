@@ -43,6 +43,7 @@ struct RouterHealth: Sendable {
     participation.assess(inputs.configuration, inputs.nodeEnvironment.conditions, situation, at: now)
 
     var result = electionConditions(inputs)
+    result.withheld = membersWithheldByDrain(inputs, at: now)
     guard !inputs.configuration.trackers.isEmpty else {
       comparison = CheckComparison()
       return result
@@ -53,8 +54,21 @@ struct RouterHealth: Sendable {
     let hasOldConnections = inputs.configuration.keepsConnections && history.yieldedAt != nil
     let servesClients = isHolder || hasOldConnections
     compareChecks(challengesRivals: mayWait && servesClients, inputs, &outbox, at: now)
-    result.withheld = withheldMembers(inputs)
+    result.withheld += membersWithheldByChecks(inputs)
     return result
+  }
+
+  /// The unhealthy members, to which a drained holder does not hand over while it works itself. Such a member may have
+  /// just booted, and its service may not run yet.
+  ///
+  /// A member whose vipd was stopped or killed is not withheld, because keepalived may have replaced vipd there.
+  func membersWithheldByDrain(_ inputs: RouterInputs, at now: Instant) -> [IPAddress] {
+    guard participation.isOnlyDrained, inputs.conditions.isStarted else { return [] }
+    let unhealthy = inputs.members.states.filter { member in
+      let fitness = member.report.fitness
+      return member.isAlive(at: now) && !fitness.isHealthy && fitness.priority > Priority.least.rawValue
+    }
+    return unhealthy.map(\.address)
   }
 
   private func electionConditions(_ inputs: RouterInputs) -> ElectionConditions {
@@ -103,7 +117,7 @@ extension RouterHealth {
     outbox.add(.daemon(.recheck(trackers: polled)))
   }
 
-  /// The members to which this node must not hand over yet.
+  /// The members to which a node with a failed check must not hand over yet.
   ///
   /// Those are the healthier members whose checks are still being compared. Meanwhile, members that are no healthier
   /// are withheld too, or the addresses could go to a node with a higher priority whose service has been down all
@@ -111,7 +125,7 @@ extension RouterHealth {
   ///
   /// The members that are no healthier are also withheld while a failed check suspends this node's pin, so that the pin
   /// survives a shared failure.
-  private func withheldMembers(_ inputs: RouterInputs) -> [IPAddress] {
+  private func membersWithheldByChecks(_ inputs: RouterInputs) -> [IPAddress] {
     let isPinSuspended = participation.isPinned && participation.blocker == nil && comparison.own.areAllFailuresPolled
     let isComparing = !comparison.unproven.isEmpty
     guard isComparing || isPinSuspended, inputs.conditions.isStarted else { return [] }

@@ -122,6 +122,11 @@ extension RouterController {
     return addresses.first { AddressDigest($0) == next }.map(name)
   }
 
+  /// Whether this drained holder keeps the addresses only because the members that could take over are unhealthy.
+  public func awaitsHealthySuccessor(at now: Instant) -> Bool {
+    isActive && election.phase.handover == nil && !health.membersWithheldByDrain(inputs, at: now).isEmpty
+  }
+
   /// Whether this holder is handing over, or is comparing its failed checks with those of a healthier node.
   public var isMovePending: Bool { election.phase.handover != nil || health.comparison.deadline != nil }
 

@@ -66,7 +66,7 @@ struct AddressDiagnosis {
       let needsDrain = cluster.member(holder, in: router)?.role.fault == nil
       return "\(repair); \(advice(toResume: standby))" + (needsDrain ? ", and then `vipctl drain` on \(holder)" : "")
     }
-    if let next = location.successor.node, location.risks.warnings[next] != nil {
+    if let next = location.successor.node, location.risks.standbys[next] != nil {
       return location.risks.alternatives.first.map { "\(repair); `vipctl move \($0)` moves the address" } ?? repair
     }
     let mayAcceptDrain = members.contains(where: \.isHealthyStandby) || location.successor.isUnknown
@@ -99,11 +99,9 @@ struct AddressDiagnosis {
   func state(given problems: [Problem]) -> AddressSummary.State {
     if let failure = failureState(given: problems) { return failure }
     guard let holder = location.holders.first else { return cluster.isCutOff ? .unknown : .starting }
-    if problems.contains(where: { divertsClients($0, from: holder) }) { return .inDoubt }
-
-    // Accept a Swarm problem from any node: the holder may be a worker, which cannot see that its service has no task.
-    if problems.contains(where: { $0.kind == .swarm && $0.virtualRouter == router }) { return .inDoubt }
-
+    if problems.contains(where: { $0.castsDoubt(on: location.addresses, of: router, heldBy: holder) }) {
+      return .inDoubt
+    }
     if let seenFromOutside = location.outsideView?.state { return seenFromOutside }
     guard let member = cluster.member(holder, in: router), member.state == .active, member.role.isInstalled else {
       return .unknown
@@ -123,20 +121,6 @@ struct AddressDiagnosis {
     if kinds.contains(.unhealthyHolder) { return .unhealthy }
     if kinds.contains(.unreachable) { return .unreachable }
     return .inDoubt
-  }
-
-  /// Whether clients may not reach the holder: another host has the address too, or the holder receives nothing.
-  ///
-  /// Such a problem stays a warning, because any host on the network can cause it with a few packets.
-  private func divertsClients(_ problem: Problem, from holder: String) -> Bool {
-    var concernsAddress: Bool { location.addresses.contains { $0 == problem.address } }
-    return switch problem.kind {
-    case .splitBrain: problem.virtualRouter == router
-    case .addressConflict: concernsAddress
-    case .unmanagedAddress: problem.node != holder && concernsAddress
-    case .oneWay: problem.node == holder && problem.virtualRouter == nil
-    default: false
-    }
   }
 
   // MARK: Without a holder
@@ -242,16 +226,34 @@ struct AddressDiagnosis {
     return Problem(
       .closedPort, node: standby, virtualRouter: router, subject: port,
       "no other node can connect to \(port) there, so clients may get no answer if it takes over",
-      advice: "check its service and its firewall; if the service runs only on the holder, remove `failover`")
+      advice: HandoverRisks.closedPortAdvice)
   }
 
   private var unreadyStandby: Problem? {
     guard case .notReady(let next, let reason?) = location.successor else { return nil }
-    // Skip a successor that has a fault or a closed port, because that is already listed among the node's problems.
+    // A fault is already among the node's problems, and a closed port joins them after a minute.
     guard cluster.member(next, in: router)?.role.fault == nil else { return nil }
-    guard !location.closedStandbys.contains(next) else { return nil }
+    guard !location.isSuccessorClosed else { return nil }
     var problem = location.problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
     problem.subject = next
     return problem
+  }
+}
+
+extension Problem {
+  /// Whether clients may get no answer from the holder: another host has the address too, the holder receives nothing, or
+  /// its Swarm service has no task.
+  ///
+  /// The first two stay warnings, because any host on the network can cause them with a few packets.
+  func castsDoubt(on addresses: [String], of router: String, heldBy holder: String) -> Bool {
+    var concernsAddress: Bool { addresses.contains { $0 == address } }
+    return switch kind {
+    // Accept a Swarm problem from any node: the holder may be a worker, which cannot see that its service has no task.
+    case .splitBrain, .swarm: virtualRouter == router
+    case .addressConflict: concernsAddress
+    case .unmanagedAddress: node != holder && concernsAddress
+    case .oneWay: node == holder && virtualRouter == nil
+    default: false
+    }
   }
 }

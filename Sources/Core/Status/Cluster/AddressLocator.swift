@@ -19,6 +19,7 @@ struct AddressLocation {
   let isPinned: Bool
   /// The healthy standbys whose port has been closed for a minute.
   let closedStandbys: [String]
+  let isSuccessorClosed: Bool
   let risks: HandoverRisks
 
   /// Creates a problem whose text begins with the address.
@@ -36,7 +37,10 @@ struct AddressLocator {
   private let cluster: ClusterReports
   private let election: ElectionState
   private let members: [ReportedRole]
-  private let closedStandbys: [String]
+  /// The healthy standbys whose port is closed now.
+  private let closedStandbys: [ClosedPortWatch.Standby]
+  /// The standbys whose port has been closed for a minute.
+  private let confirmedClosedPorts: Set<ClosedPortWatch.Standby>
   private let missingContact: MissingIPContact?
   /// The standbys that are not ready because of ``missingContact``.
   private let cutOffStandbys: [String]
@@ -48,7 +52,8 @@ struct AddressLocator {
     self.cluster = cluster
     self.election = election
     members = cluster.reportedRoles(of: election.name)
-    closedStandbys = cluster.closedStandbys(in: election).filter(closedPorts.contains).map(\.node)
+    closedStandbys = cluster.closedStandbys(in: election)
+    confirmedClosedPorts = closedPorts
     missingContact = election.holders.first.flatMap { MissingIPContact(of: $0, in: nodeProblems) }
     cutOffStandbys = missingContact?.riskyStandbys(among: members) ?? []
   }
@@ -60,11 +65,13 @@ struct AddressLocator {
     let holders = cluster.isCutOff ? [] : election.holders
     let since = members.first { $0.node == holders.first && $0.state == .active }?.since
     let holderRole = holders.first.flatMap { cluster.member($0, in: router)?.role }
+    let successor = successorStatus(holders: holders)
     return AddressLocation(
       virtualRouter: router, addresses: shownAddresses, holders: holders, since: since,
-      successor: successorStatus(holders: holders), checks: holderRole?.checks,
+      successor: successor, checks: holderRole?.checks,
       outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false,
-      closedStandbys: closedStandbys, risks: risks)
+      closedStandbys: closedStandbys.filter(confirmedClosedPorts.contains).map(\.node),
+      isSuccessorClosed: closedStandbys.contains { $0.node == successor.node }, risks: risks)
   }
 
   /// The addresses without prefix lengths. Link-local ones are shown only if there are no others.
@@ -101,17 +108,17 @@ struct AddressLocator {
 
   // MARK: The successor
 
+  /// The commands have refused an unhealthy successor before they look at these risks. They know its health from hellos,
+  /// which are ahead of the reports just after a `vipctl resume`, so unhealthy nodes are not left out here.
   private var risks: HandoverRisks {
-    var warnings: [String: String] = [:]
-    for node in closedStandbys { warnings[node] = "\(election.verifiedPortInWords) is closed on \(node)" }
-    for node in cutOffStandbys { warnings[node] = missingContact?.problem.text }
-    guard !warnings.isEmpty else { return HandoverRisks() }
-    // Do not recommend a node whose port is closed now, even if its minute is not over.
-    let closedNow = cluster.closedStandbys(in: election).map(\.node)
-    let good = members.filter { member in
-      member.isHealthyStandby && warnings[member.node] == nil && !closedNow.contains(member.node)
+    var risks: [String: HandoverRisks.Risk] = [:]
+    for node in cluster.unsurveyedNodes(in: election) { risks[node] = .unsurveyedPort(election.verifiedPortInWords) }
+    for node in cluster.closedNodes(in: election) { risks[node] = .closedPort(election.verifiedPortInWords) }
+    if let missingContact {
+      for node in cutOffStandbys { risks[node] = .noIPContact(missingContact.problem.text) }
     }
-    return HandoverRisks(warnings: warnings, alternatives: good.map(\.node))
+    let good = members.filter { $0.isHealthyStandby && risks[$0.node] == nil }
+    return HandoverRisks(standbys: risks, alternatives: good.map(\.node))
   }
 
   private func successorStatus(holders: [String]) -> SuccessorStatus {
@@ -153,7 +160,7 @@ struct AddressLocator {
   private func obstacle(for next: ReportedRole, toReplacing holder: String, isSplitBrain: Bool) -> String? {
     if let problem = next.role.fault?.text { return problem }
     if cutOffStandbys.contains(next.node) { return "no IP packets pass between it and \(holder)" }
-    if closedStandbys.contains(next.node) { return "\(election.verifiedPortInWords) is closed" }
+    if closedStandbys.contains(where: { $0.node == next.node }) { return "\(election.verifiedPortInWords) is closed" }
     return isSplitBrain ? nil : mismatch(of: next, with: holder)
   }
 

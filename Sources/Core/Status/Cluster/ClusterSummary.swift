@@ -72,6 +72,15 @@ public struct ClusterSummary: Codable, Sendable, Hashable {
     problems.contains { $0.severity == .critical && [.cutOff, .nodeAddress].contains($0.kind) }
   }
 
+  /// Whether the only doubt about an address is that `verify` has never succeeded, as behind an allow-list.
+  public func isOnlyUnverified(_ address: AddressSummary) -> Bool {
+    guard address.outsideView?.hasSucceeded == false, let holder = address.holders.first else { return false }
+    return !problems.contains { problem in
+      let isOutage = problem.severity == .critical && problem.virtualRouter == address.virtualRouter
+      return isOutage || problem.castsDoubt(on: address.addresses, of: address.virtualRouter, heldBy: holder)
+    }
+  }
+
   /// One line for `systemctl status`: `web1 holds 10.0.10.39; OK, 10.0.10.39 passes its checks`
   public func line(for node: String) -> String {
     let held = addresses.filter { $0.holders.contains(node) }.flatMap(\.addresses)
@@ -156,6 +165,8 @@ public struct AddressSummary: Sendable, Hashable {
   /// Whether `vipctl move` keeps the addresses on the holder.
   public var isPinned: Bool
   public var movesLastHour: Int
+  /// Whether the successor's port is closed now. Only the headline needs this, so the JSON lacks it.
+  var isSuccessorClosed = false
 
   /// The successor's name; nil if no particular node is known to be next.
   public var next: String? { successor.node }
@@ -231,7 +242,8 @@ extension AddressSummary {
     self.init(
       virtualRouter: location.virtualRouter, addresses: location.addresses, holders: location.holders, since: tenure,
       successor: location.successor, state: state, checks: location.checks,
-      outsideView: location.outsideView, isPinned: location.isPinned, movesLastHour: movesLastHour)
+      outsideView: location.outsideView, isPinned: location.isPinned, movesLastHour: movesLastHour,
+      isSuccessorClosed: location.isSuccessorClosed)
   }
 }
 

@@ -72,12 +72,30 @@ extension ClusterReports {
 
   /// The healthy standbys whose port is closed at the moment.
   func closedStandbys(in election: ElectionState) -> [ClosedPortWatch.Standby] {
+    closedNodes(in: election)
+      .filter { member($0, in: election.name)?.isHealthyStandby == true }
+      .map { ClosedPortWatch.Standby(node: $0, virtualRouter: election.name) }
+  }
+
+  /// The nodes whose port is closed at the moment, while the holder's is open.
+  func closedNodes(in election: ElectionState) -> [String] {
     guard election.failsOver, !election.followsPrimary else { return [] }
     // Unless the holder's own address accepts connections, the service may listen only on the virtual address.
     guard election.holders.allSatisfy({ portState(of: $0, in: election.name) == .open }) else { return [] }
-    return reportedRoles(of: election.name)
-      .filter { $0.isHealthyStandby && portState(of: $0.node, in: election.name) == .closed }
-      .map { ClosedPortWatch.Standby(node: $0.node, virtualRouter: election.name) }
+    return nodeNames.filter { portState(of: $0, in: election.name) == .closed }
+  }
+
+  /// The nodes that may join ``closedNodes(in:)`` once a vipd that has just started has made its first survey.
+  func unsurveyedNodes(in election: ElectionState) -> [String] {
+    guard election.failsOver, !election.followsPrimary else { return [] }
+    // Hellos do not say when a vipd has started, but its role began no earlier.
+    var ages = election.memberRoles.mapValues { min($0.since, local.uptime) }
+    ages[local.name] = local.uptime
+    let isSurveyAwaited = ages.contains { node, age in
+      age < PortSurvey.maxDelay && member(node, in: election.name)?.role.reachability?.portSurvey == nil
+    }
+    guard isSurveyAwaited else { return [] }
+    return nodeNames.filter { !election.holders.contains($0) && portState(of: $0, in: election.name) != .open }
   }
 }
 

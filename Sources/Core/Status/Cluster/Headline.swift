@@ -35,11 +35,8 @@ struct Headline {
   private var standbyClause: String {
     let exposed = summary.addresses.filter { address in
       // These problems do not change the order of succession, so a ready standby may follow that successor.
-      let hasRiskySuccessor = summary.problems.contains { problem in
-        guard let next = address.next else { return false }
-        let isSuccessorClosed = problem.kind == .closedPort && problem.node == next
-        return isSuccessorClosed || problem.kind == .noIPContact
-      }
+      let lacksIPContact = address.next != nil && summary.problems.contains { $0.kind == .noIPContact }
+      let hasRiskySuccessor = address.isSuccessorClosed || lacksIPContact
       let mayHaveStandby = address.isReady || address.successor.isUnknown || hasRiskySuccessor
       return !address.holders.isEmpty && !mayHaveStandby
     }

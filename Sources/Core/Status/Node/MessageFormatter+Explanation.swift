@@ -26,6 +26,9 @@ extension MessageFormatter {
     case .initialize: return (router.blocker ?? .stopped).sentence
     case .backup: return router.blocker?.sentence ?? backupExplanation(router)
     case .active:
+      if router.awaitsHealthySuccessor(at: now) {
+        return "drained, but keeps the addresses until another node is healthy"
+      }
       let problem = router.blocker.map { "; " + $0.sentence } ?? failedTrackers(router.participation.health)
       if router.participation.isPinned {
         return "an admin has moved the addresses here (until `vipctl resume`)\(problem)"
@@ -67,7 +70,8 @@ extension MessageFormatter {
       return "but \(name(of: holder.address)) does not receive this node's hellos"
     }
     guard let obstacle = router.succession(at: now)[router.primaryAddress] else {
-      return "so this node takes over shortly"
+      let isWithheld = member?.report.fitness.isLastResort == true && !router.participation.fitness.isHealthy
+      return isWithheld ? "so this node takes over once it is healthy" : "so this node takes over shortly"
     }
     switch obstacle {
     case .priority: return nil

@@ -49,6 +49,8 @@ extension StatusSnapshot {
       let minutes = remaining.components.seconds / 60 + 1
       text += " for another \(Duration.seconds(minutes * 60).inWords), until \((wallClock + remaining).clockTime)"
     }
+    let kept = routers.filter { $0.awaitsHealthySuccessor(at: now) }.map(\.configuration.name)
+    if !kept.isEmpty { text += "; until another node is healthy, it keeps \(kept.inWords)" }
     return Problem(.drainedNode, text, advice: "`vipctl resume` there")
   }
 

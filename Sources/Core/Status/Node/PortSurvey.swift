@@ -5,6 +5,8 @@
 /// demotion: a port that was open some seconds ago may have been closed on all nodes since.
 public struct PortSurvey: Codable, Sendable, Hashable {
   public static let interval = Duration.seconds(10)
+  /// How long a survey may take to reach the other nodes after it is due. The first one is due when vipd starts.
+  public static let maxDelay = Duration.seconds(3)
   /// How long a result stays valid. If the last one is older, the helper or the host has stalled.
   public static let maxAge = interval * 2.5
 

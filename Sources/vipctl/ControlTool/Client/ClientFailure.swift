@@ -21,6 +21,8 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
   case notVipd(ServiceEndpoint, String)
   /// vipd has refused the request, with this HTTP status and reason.
   case rejected(status: Int, String)
+  /// vipd has refused a drain or a move for this reason, which ends if the condition becomes true.
+  case premature(String, awaitedCondition: String)
 
   init(_ failure: ConnectionFailure, _ endpoint: ServiceEndpoint, timeout: Duration) {
     self =
@@ -44,7 +46,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
     case .disconnected(let endpoint): "vipd at \(endpoint) closed the connection (it is stopping or restarting)"
     case .notVipd(let endpoint, let reason): "\(endpoint): not a response from vipd: \(reason)"
     // A cluster file may have several errors, each on its own line.
-    case .rejected(_, let reason): printableLines(reason).joined(separator: "\n")
+    case .rejected(_, let reason), .premature(let reason, _): printableLines(reason).joined(separator: "\n")
     }
   }
 
@@ -61,7 +63,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
   var isOutage: Bool {
     switch self {
     case .unreachable(_, let code): code != EACCES && code != EPERM
-    case .failed, .notVipd: false
+    case .failed, .notVipd, .premature: false
     case .timeout, .disconnected: true
     case .rejected(let status, _): status == HTTPStatusCode.serviceUnavailable
     }

@@ -45,11 +45,10 @@ struct ControlClient: Sendable {
   func reload(isDryRun: Bool = false) async throws(ClientFailure) -> String {
     // Detects a frozen vipd within the normal timeout.
     _ = try await status()
-    return try await withLongTimeout.command(isDryRun ? "reload?dry_run=true" : "reload")
+    return try await withLongTimeout.command(isDryRun ? "reload?dry_run=true" : "reload").message
   }
 
-  /// - Returns: a message with the new holders.
-  func drain(for duration: Duration?, force: Bool, wait: Bool) async throws(ClientFailure) -> String {
+  func drain(for duration: Duration?, force: Bool, wait: Bool) async throws(ClientFailure) -> ControlConfirmation {
     var parameters: [String] = []
     if let duration { parameters.append("for=\(duration.components.seconds)") }
     if force { parameters.append("force=true") }
@@ -58,14 +57,11 @@ struct ControlClient: Sendable {
     return try await withLongTimeout.command("drain" + query)
   }
 
-  /// - Returns: a message with the new holder.
-  func move(_ addresses: [String], to node: String) async throws(ClientFailure) -> String {
-    // Detects a frozen vipd within the normal timeout.
-    _ = try await status()
-    return try await withLongTimeout.command("move?to=\(node)" + addresses.map { "&only=\($0)" }.joined())
+  func move(_ addresses: [String], to node: String) async throws(ClientFailure) -> ControlConfirmation {
+    try await withLongTimeout.command("move?to=\(node)" + addresses.map { "&only=\($0)" }.joined())
   }
 
-  func resume() async throws(ClientFailure) -> String { try await command("resume") }
+  func resume() async throws(ClientFailure) -> String { try await command("resume").message }
 
   /// This client, with at least ``longTimeout``.
   private var withLongTimeout: ControlClient {
@@ -124,9 +120,8 @@ struct ControlClient: Sendable {
     throw rejection(stream.status, body)
   }
 
-  private func command(_ command: String) async throws(ClientFailure) -> String {
-    let confirmation: ControlConfirmation = try decode(try await send("POST", "/v1/" + command))
-    return confirmation.message
+  private func command(_ command: String) async throws(ClientFailure) -> ControlConfirmation {
+    try decode(try await send("POST", "/v1/" + command))
   }
 
   /// - Returns: the body of a response with status 200.
@@ -147,6 +142,7 @@ struct ControlClient: Sendable {
     guard let failure = try? JSON.decode(ControlFailure.self, from: body) else {
       return .notVipd(endpoint, "HTTP status \(status)")
     }
+    if let condition = failure.awaitedCondition { return .premature(failure.error, awaitedCondition: condition) }
     return .rejected(status: status, failure.error)
   }
 

@@ -13,7 +13,7 @@ struct DrainCommand: AsyncParsableCommand {
     abstract: "Move this node's addresses to other nodes, and hold them only if no other node can.",
     discussion: """
       This node serves until another one takes over. If none does, this command fails, and the node is not drained. It also \
-      refuses a successor about whose closed port or lost IP packets `vipctl status` warns. With `verify` \
+      refuses a successor that exchanges no IP packets with this node, or whose port stays closed for 13 s. With `verify` \
       in the cluster file, it also reports whether the new holder responds. A drain survives a restart of vipd. Without --for, it ends when the host boots.
 
       With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \
@@ -47,18 +47,14 @@ struct DrainCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let before = try await daemon.client.status()
-    if wait != nil { try requireForwarding(in: before) }
-    for line in before.successorLines { Terminal.writeToStandardError(line) }
-    do {
-      let confirmation = try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil)
-      Terminal.write(printable(confirmation) + "\n")
-    } catch {
-      let hints = before.resumeHintsForSuccessors
-      guard !hints.isEmpty else { throw error }
-      for line in ["\(error)"] + hints { Terminal.report(line) }
-      throw ExitCode.failure
-    }
+    let status = try await daemon.client.status()
+    if wait != nil { try requireForwarding(in: status) }
+    for line in status.successorLines { Terminal.writeToStandardError(line) }
+    let request = HandoverRequest(
+      client: daemon.client,
+      send: { try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil) },
+      hints: \.resumeHintsForSuccessors)
+    let before = try await request.run(from: status).before
     let moved = before.clusterSummary.addresses.filter { $0.holders.contains(before.node) }
     let remedy = "`vipctl resume` on \(before.node) ends the drain"
     try await NewHolderCheck(client: daemon.client, moved: moved, remedy: remedy, outlastsDemotion: true).run()

@@ -1,6 +1,5 @@
 import ArgumentParser
-import HostTools
-import NetworkTypes
+import ControlAPI
 import Status
 import TextOutput
 
@@ -12,8 +11,8 @@ struct MoveCommand: AsyncParsableCommand {
     discussion: """
       Works on any node. The old holder serves until the new one does. The addresses stay there, regardless of the other nodes' \
       priorities, until that node fails, or until `vipctl resume` there. With `verify` in the cluster file, this reports \
-      whether the new holder responds, and exits with 1 if it does not. It also exits with 1 if an address has left \
-      the node again, and refuses a node about whose closed port or lost IP packets `vipctl status` warns.
+      whether the new holder responds, and exits with 1 if it does not, unless `verify` has never succeeded. It also exits with 1 if an address has left \
+      the node again. It refuses a node that exchanges no IP packets with the holder, or whose port stays closed for 13 s.
       """)
 
   @Argument(help: "The node's name in the cluster file.")
@@ -36,33 +35,14 @@ struct MoveCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let before = try await daemon.client.status()
-    do {
-      Terminal.write(printable(try await daemon.client.move(addresses, to: node)) + "\n")
-    } catch {
-      guard let hint = before.resumeHint(for: node) else { throw error }
-      Terminal.report("\(error)")
-      Terminal.report(hint)
-      throw ExitCode.failure
-    }
-    let requested = before.clusterSummary.addresses.filter { isRequested($0, in: before) }
-    let moved = requested.filter { $0.holders != [node] }
+    let request = HandoverRequest(
+      client: daemon.client, send: { try await daemon.client.move(addresses, to: node) },
+      hints: { status in [status.resumeHint(for: node)].compactMap(\.self) })
+    let (confirmation, before) = try await request.run(from: daemon.client.status())
+    let chosen = confirmation.virtualRouters ?? []
+    let moved = before.clusterSummary.addresses.filter { chosen.contains($0.virtualRouter) && $0.holders != [node] }
     try await NewHolderCheck(client: daemon.client, moved: moved, remedy: "move it to another node").run()
-    try await requireOnTarget(requested.map(\.virtualRouter))
-  }
-
-  /// Whether the arguments mean this virtual router. Without addresses, they mean all in which the target participates.
-  private func isRequested(_ router: AddressSummary, in status: NodeStatus) -> Bool {
-    guard addresses.isEmpty else {
-      // The summary leaves out link-local addresses.
-      let configured = status.virtualRouters.filter { $0.name == router.virtualRouter }.flatMap(\.addresses)
-      let ips = configured.compactMap { InterfaceAddress($0.address)?.ip }
-      return addresses.contains { word in
-        word == router.virtualRouter || ips.contains { $0 == IPAddress(word) }
-      }
-    }
-    guard let report = status.nodes?.first(where: { $0.node == node })?.report else { return true }
-    return report.virtualRouters.contains { $0.name == router.virtualRouter }
+    try await requireOnTarget(chosen)
   }
 
   /// Throws if an address has left the target again, so that `vipctl move NODE && reboot` does not reboot its holder.

@@ -25,10 +25,11 @@ struct NewHolderCheck {
     guard !names.isEmpty else { return }
     let end = ContinuousClock.now + Self.timeout
     let oldDemotions = try await demotions(in: client.status().clusterSummary)
+    var summary: ClusterSummary
     var addresses: [AddressSummary]
     repeat {
       try await Task.sleep(for: Self.pollInterval)
-      let summary = try await client.status().clusterSummary
+      summary = try await client.status().clusterSummary
       // The addresses leave a demoted node, so the results that follow would be about another holder.
       if let demotion = demotions(in: summary).first(where: { !oldDemotions.contains($0) }) {
         throw CommandFailure(printable(outlastsDemotion ? "\(demotion); \(remedy)" : "\(demotion)"))
@@ -40,8 +41,12 @@ struct NewHolderCheck {
       guard let view = address.outsideView else { continue }
       Terminal.write(printable("\(address.title) on \(address.holders.first ?? "no node"): \(view.sentence)") + "\n")
     }
-    let failed = addresses.filter { $0.state.isFailure && $0.outsideView?.reachers.isEmpty == true }
-      .map(\.affectedTitle)
+    let silent = addresses.filter { $0.state.isFailure && $0.outsideView?.reachers.isEmpty == true }
+    for address in silent where summary.isOnlyUnverified(address) {
+      let note = "note: `verify` has never succeeded for \(address.title), so test the new holder from a client"
+      Terminal.write(printable(note) + "\n")
+    }
+    let failed = silent.filter { !summary.isOnlyUnverified($0) }.map(\.affectedTitle)
     guard failed.isEmpty else {
       throw CommandFailure(printable("\(failed.inWords): the new holder does not answer (\(remedy))"))
     }

@@ -145,8 +145,10 @@ extension NodeStatus {
 
   /// For each virtual router that this node holds: which node is next, and whether it is ready.
   var successorLines: [String] {
-    clusterSummary.addresses.filter { $0.holders == [node] }.map { address in
-      printable("\(address.virtualRouter): \(address.successorSentence)")
+    clusterSummary.addresses.filter { $0.holders == [node] }.compactMap { address in
+      // A drain also tries hosts whose vipd is silent, because they may run keepalived. Only its result shows that.
+      if case .nobody = address.successor { return nil }
+      return printable("\(address.virtualRouter): \(address.successorSentence)")
     }
   }
 }

@@ -9,17 +9,66 @@ import Testing
 /// `drain` and `move` refuse a successor that the status warns about, and still work after faults that look alike.
 @Suite("Planned moves to a node that clients may not reach", .secondTier, .runsClusters, .printsDaemonLogs)
 struct RiskyHandoverTests {
-  @Test("A successor with a closed port is refused for as long as the status warns")
+  private static let failingOver = ClusterFile(more: ["verify: {tcp: 80, failover: true}"])
+
+  @Test("A successor with a closed port is refused before the status warns, and the remedy works")
   func closedPort() async throws {
-    try await Cluster.withReachableAddress(ClusterFile(more: ["verify: {tcp: 80, failover: true}"])) { cluster in
+    try await Cluster.withReachableAddress(Self.failingOver) { cluster in
       try cluster["n2"].filterInput("tcp dport 80 drop")
-      try await cluster.wait(within: .seconds(150), until: "n1 warns") {
-        try cluster.status("n1").summary?.problems.map(\.kind) == [.closedPort]
+      try await cluster.awaitStatus(on: "n1", saying: "OK, ", "n2, not ready: port 80 is closed")
+      let advice = try cluster.expectRefusals(on: ["n1"], saying: "is closed on n2 (repair n2", "remove `failover`")
+      #expect(advice == [["`vipctl drain` on n2"], []])
+      try await cluster.waitForProblems([.closedPort], on: "n1")
+      try await cluster.drainSuccessorAndHolder()
+    }
+  }
+
+  @Test("In a pair, a closed port is refused without naming a command, and a drain proceeds as soon as it is open")
+  func portOpens() async throws {
+    try await Cluster.withReachableAddress(Self.failingOver, on: .lan(nodes: 2)) { cluster in
+      try cluster["n2"].filterInput("tcp dport 80 reject with tcp reset")
+      try await cluster.awaitStatus(on: "n1", saying: "n2, not ready")
+      #expect(try cluster.expectRefusals(on: ["n2"], saying: "waiting until", "repair n2") == [[], []])
+      try await cluster.expectMove {
+        let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain"])
+        try await cluster.wait(until: "it waits") { drain.log.contains("waiting until port 80 is open on n2") }
+        #expect(try cluster.status("n1").drain == nil)
+        try cluster["n2"].openInput()
+        #expect(try await drain.wait().isSuccess, "\(drain.log)")
       }
-      try cluster.expectRefusals(on: ["n1"], saying: "port 80 is closed on n2", "`vipctl move n3`")
-      try cluster["n2"].openInput()
-      try await cluster.waitForProblems([], on: "n1")
-      try await cluster.expectMove { try cluster.command("drain", on: "n1") }
+    }
+  }
+
+  @Test("Behind an allow-list, drain and move succeed with a note")
+  func allowList() async throws {
+    try await Cluster.with(Self.failingOver, on: .lan(nodes: 2), daemons: false) { cluster in
+      for node in cluster.testbed.nodes { try node.filterInput("tcp dport 80 ip saddr 10.0.10.31-10.0.10.32 drop") }
+      try cluster.startAll()
+      try await cluster.holder(is: "n1")
+      try await cluster.waitForProblems([.neverReached], on: "n1")
+      for result in try [cluster.vipctl("move", "n2", on: "n1"), cluster.vipctl("drain", on: "n2")] {
+        #expect(result.status.isSuccess && result.output.contains("note: `verify` has never succeeded"), "\(result)")
+      }
+    }
+  }
+
+  @Test("A drained holder waits for the service of a node that has rebooted, and the status says so")
+  func startingSuccessor() async throws {
+    let file = ClusterFile(trackers: ["service": "file: /run/started"])
+    try await Cluster.with(file, on: .lan(nodes: 2), daemons: false) { cluster in
+      for node in cluster.testbed.nodes { try node.perform("touch /run/started") }
+      try cluster.startAll()
+      try await cluster.holder(is: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "n2, ready")
+      try cluster.command("drain", on: "n1")
+      try await cluster.stop("n2")
+      try cluster["n2"].perform("rm /run/started")
+      try cluster.start("n2")
+      try await cluster.awaitStatus(
+        on: "n2", saying: "until another node is healthy, it keeps ingress")
+      #expect(try cluster.router(on: "n2").reason.hasSuffix("takes over once it is healthy"))
+      #expect(try cluster.vipctl("drain", on: "n1").output.contains("its successor is not healthy"))
+      try await cluster.expectMove { try cluster["n2"].perform("touch /run/started") }
     }
   }
 
@@ -35,10 +84,9 @@ struct RiskyHandoverTests {
       try await fault.happen(cluster)
       let warning = "no IP packets pass between n1 and n2, and n2 is likely at fault"
       for node in ["n1", "n2", "n3"] { try await cluster.awaitStatus(on: node, saying: warning, "n2, not ready") }
-      try cluster.expectRefusals(on: ["n1", "n2", "n3"], saying: warning, "`vipctl move n3`")
-      try await cluster.expectMove(to: "n3") { try cluster.command("move", "n3", on: "n1") }
-      // Neither holds anything.
-      for node in ["n1", "n2"] { try cluster.command("drain", on: node) }
+      let advice = try cluster.expectRefusals(on: ["n1", "n2", "n3"], saying: warning, "repair n2")
+      #expect(advice == [["`vipctl drain` on n2"], [], [], []])
+      try await cluster.drainSuccessorAndHolder()
     }
   }
 
@@ -49,7 +97,9 @@ struct RiskyHandoverTests {
       try await cluster.expectMove {
         try await cluster.inject(.portDropsIP, on: "n1")
         try await cluster.awaitStatus(on: "n1", saying: "n2, not ready")
-        try cluster.expectRefusals(on: ["n1"], saying: "either node may be at fault", "`vipctl drain --force` on n1")
+        let advice = try cluster.expectRefusals(
+          on: ["n1"], saying: "either node may be at fault", "cuts off all clients")
+        #expect(advice.allSatisfy { $0 == ["`vipctl drain --force` on n1"] })
         try cluster.command("drain", "--force", on: "n1")
       }
     }
@@ -117,17 +167,28 @@ struct RiskyHandoverTests {
 
 extension Cluster {
   /// Expects that a drain of n1, and a move to n2 on each of `nodes`, fail with these texts, and change nothing.
-  fileprivate func expectRefusals(on nodes: [String], saying texts: String...) throws {
+  ///
+  /// - Returns: The commands that each refusal suggests.
+  fileprivate func expectRefusals(on nodes: [String], saying texts: String...) throws -> [[Substring]] {
     let transitions = try router(on: "n1").transitions
-    for result in try [vipctl("drain", on: "n1")] + nodes.map({ try vipctl("move", "n2", on: $0) }) {
+    let results = try [vipctl("drain", on: "n1")] + nodes.map { try vipctl("move", "n2", on: $0) }
+    for result in results {
       #expect(result.status == .exited(1) && texts.allSatisfy(result.output.contains), "\(result)")
     }
     #expect(try router(on: "n1").transitions == transitions && status("n1").drain == nil)
+    return results.map { $0.output.matches(of: /`vipctl [^`]*`(?: on n\d)?/).map(\.output) }
+  }
+
+  /// Follows a refusal's advice, and expects that n3 takes over.
+  fileprivate func drainSuccessorAndHolder() async throws {
+    try command("drain", on: "n2")
+    try await expectMove(to: "n3") { try command("drain", on: "n1") }
   }
 
   /// Drains n1 once the nodes have had the time to notice lost packets.
   fileprivate func drainAfterDetection() async throws {
     try await Task.sleep(for: .seconds(7))
-    try command("drain", on: "n1")
+    let result = try vipctl("drain", on: "n1")
+    #expect(result.status.isSuccess && !result.output.contains(/waiting|no other node can take over/), "\(result)")
   }
 }

@@ -1,0 +1,48 @@
+import ArgumentParser
+import ControlAPI
+import HostTools
+import Status
+import TextOutput
+
+/// Sends a drain or a move, and repeats it while vipd refuses it only because of a port survey that may be out of date.
+///
+/// vipctl waits, and not vipd, so that an admin who interrupts the wait leaves no command behind.
+struct HandoverRequest {
+  /// After this time, every node has reported a new survey.
+  private static let maxWait = PortSurvey.interval + PortSurvey.maxDelay
+  private static let backoff = Duration.milliseconds(200)
+
+  let client: ControlClient
+  let send: () async throws -> ControlConfirmation
+  /// The advice to print after a refusal.
+  let hints: (NodeStatus) -> [String]
+
+  /// Prints vipd's confirmation.
+  ///
+  /// - Parameter status: the present status.
+  /// - Returns: The confirmation, and the status from just before the request that has succeeded.
+  func run(from status: NodeStatus) async throws -> (confirmation: ControlConfirmation, before: NodeStatus) {
+    let deadline = ContinuousClock.now + Self.maxWait
+    var before = status
+    var announcedCondition: String?
+    while true {
+      do {
+        let confirmation = try await send()
+        Terminal.write(printable(confirmation.message) + "\n")
+        return (confirmation, before)
+      } catch ClientFailure.premature(_, let condition) where ContinuousClock.now < deadline {
+        if condition != announcedCondition {
+          Terminal.writeToStandardError(printable("waiting until \(condition), for at most \(Self.maxWait.inWords)"))
+        }
+        announcedCondition = condition
+      } catch {
+        let advice = hints(before)
+        guard !advice.isEmpty else { throw error }
+        for line in ["\(error)"] + advice { Terminal.report(line) }
+        throw ExitCode.failure
+      }
+      try await Task.sleep(for: Self.backoff)
+      before = try await client.status()
+    }
+  }
+}
