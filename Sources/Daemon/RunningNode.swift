@@ -254,6 +254,9 @@ actor RunningNode {
     setup.retryFailedWrites()
     for helper in context.helpers.values { helper.startThreadIfNeeded() }
     detectSilentChanges(at: now)
+    for router in driver.node.routers where router.lacksLink {
+      trackers.verifications.results.recordLostLink(for: router.configuration.name)
+    }
     saveReachedTargets()
   }
 

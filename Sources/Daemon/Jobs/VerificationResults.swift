@@ -76,6 +76,10 @@ final class VerificationResults: Sendable {
     if survey != previous { events.wakeListeners() }
   }
 
+  func recordLostLink(for name: String) {
+    state.withLock { $0.byRouter[name]?.attempts.recordLostLink() }
+  }
+
   func setOutageSurvey(_ survey: OutageSurvey?, for name: String) {
     state.withLock { state in state.byRouter[name]?.outageSurvey = survey.map { ($0, .now()) } }
     if survey != nil { events.wakeListeners() }

@@ -135,7 +135,7 @@ struct StatusInputs: Sendable {
     let report = running.lastReport
     return TrackerState(
       of: tracker, report?.result ?? .pending, since: now - running.since,
-      detail: report?.explanation(rise: tracker.rise) ?? "not checked yet",
+      detail: report?.explanation(rise: tracker.rise) ?? "not checked yet", advice: report?.rejection?.advice,
       statistics: report?.statistics)
   }
 }

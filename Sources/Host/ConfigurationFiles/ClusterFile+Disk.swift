@@ -13,9 +13,11 @@ extension ClusterFile {
 
   /// Reads a file from disk; `-` is standard input.
   /// - Throws: `UnreadableFile` if it cannot be read. Errors in the contents are in the outcome.
-  public static func load(path: String, localOnly: [IPAddress: String] = [:]) throws(UnreadableFile) -> Outcome {
+  public static func load(path: String, localOnly: [IPAddress: String] = [:], programs: ProgramChecks? = nil)
+    throws(UnreadableFile) -> Outcome
+  {
     let fileName = path == standardInputPath ? "<stdin>" : path
-    return parse(bytes: try bytes(ofFileAt: path), fileName: fileName, localOnly: localOnly)
+    return parse(bytes: try bytes(ofFileAt: path), fileName: fileName, localOnly: localOnly, programs: programs)
   }
 
   /// A file's text, to show or change its lines.

@@ -34,10 +34,16 @@ public struct ConnectionFailure: Error, Sendable, Hashable {
   public let reason: String
   /// `errno`, if a system call failed.
   public var code: CInt?
+  public private(set) var isTLSError = false
 
   public init(reason: String, code: CInt? = nil) {
     self.reason = reason
     self.code = code
+  }
+
+  init(tlsError reason: String) {
+    self.init(reason: "TLS: \(reason)")
+    isTLSError = true
   }
 
   public static let endedEarly = ConnectionFailure(

@@ -120,7 +120,7 @@ final class TLSHandler: ChannelDuplexHandler {
     SSL_set_connect_state(session)
     guard let peer, !peer.isEmpty else {
       guard SSL_get_verify_mode(session) == SSL_VERIFY_NONE else {
-        throw ConnectionFailure(reason: "TLS: the certificate cannot be verified without a host name")
+        throw ConnectionFailure(tlsError: "the certificate cannot be verified without a host name")
       }
       return
     }
@@ -160,7 +160,7 @@ final class TLSHandler: ChannelDuplexHandler {
   func channelInactive(context: ChannelHandlerContext) {
     switch state {
     case .handshake:
-      context.fireErrorCaught(ConnectionFailure(reason: "TLS: the connection was closed during the handshake"))
+      context.fireErrorCaught(ConnectionFailure(tlsError: "the connection was closed during the handshake"))
     case .established: context.fireErrorCaught(ConnectionFailure.endedEarly)
     case .ended: break
     }
@@ -261,12 +261,12 @@ extension ConnectionFailure {
     switch CInt(verdict) {
     case X509_V_OK:
       let reason = ERR_reason_error_string(ERR_peek_error()).map { String(cString: $0) }
-      return ConnectionFailure(reason: "TLS: \(reason ?? "the peer closed the session")")
+      return ConnectionFailure(tlsError: "\(reason ?? "the peer closed the session")")
     case X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH:
-      return ConnectionFailure(reason: "TLS: the certificate is not for \(peer ?? "this host")")
+      return ConnectionFailure(tlsError: "the certificate is not for \(peer ?? "this host")")
     default:
       let reason = String(cString: X509_verify_cert_error_string(verdict))
-      return ConnectionFailure(reason: "TLS: the certificate is not accepted: \(reason)")
+      return ConnectionFailure(tlsError: "the certificate is not accepted: \(reason)")
     }
   }
 }

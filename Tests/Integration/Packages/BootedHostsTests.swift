@@ -87,8 +87,12 @@ struct BootedHostsTests {
       try addRootCheck(on: host)
       let untrusted = try upgrade(after: "chown -R vipd:vipd .")
       #expect(!untrusted.hasRestarted && untrusted.output.contains("vipd-root would refuse it"), "\(untrusted)")
-      #expect(untrusted.output.contains("`chown root /etc/vipd`, and `\(repair)`"), "\(untrusted)")
-      #expect(try upgrade(after: "chown root /etc/vipd && \(repair)").hasRestarted)
+      #expect(
+        untrusted.output.contains("`chown root:vipd /etc/vipd && chmod 750 /etc/vipd`, and `\(repair)`"), "\(untrusted)"
+      )
+      #expect(
+        try upgrade(after: "chmod 700 /etc/vipd && chown root:vipd /etc/vipd && chmod 750 /etc/vipd && \(repair)")
+          .hasRestarted)
     }
   }
 

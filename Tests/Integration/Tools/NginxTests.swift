@@ -10,39 +10,13 @@ import Testing
 /// HTTP requests to nginx on the nodes, through the virtual address.
 @Suite("nginx through the virtual address", .secondTier, .runsClusters, .printsDaemonLogs)
 struct NginxTests {
-  private func startNginx(on node: TestbedNode) throws -> NodeProcess {
-    // All files that nginx writes are in the node's own /run, because the nodes share the rest of this machine's file system.
-    let configuration = """
-      user root;
-      worker_processes 1;
-      pid /run/nginx/pid;
-      events {}
-      http {
-        access_log off;
-        client_body_temp_path /run/nginx/body;
-        proxy_temp_path /run/nginx/proxy;
-        fastcgi_temp_path /run/nginx/fastcgi;
-        uwsgi_temp_path /run/nginx/uwsgi;
-        scgi_temp_path /run/nginx/scgi;
-        server {
-          listen 80;
-          listen [::]:80;
-          location / { return 200 "\(node.name)\\n"; }
-        }
-      }
-
-      """
-    let path = try node.write(configuration, toRun: "nginx/nginx.conf")
-    return try node.spawn("nginx", ["-e", "stderr", "-c", path, "-g", "daemon off;"])
-  }
-
   /// Three nodes with nginx, and a tracker for it.
   private func withNginx(
     addresses: [String], _ body: (Cluster) async throws -> Void
   ) async throws {
     let file = ClusterFile(addresses: addresses, trackers: ["nginx": "process: nginx, weight: -120"])
     try await Cluster.with(file, services: false) { cluster in
-      for node in cluster.testbed.nodes { _ = try startNginx(on: node) }
+      for node in cluster.testbed.nodes { try node.startNginx() }
       try await cluster.allNodesAreHealthy()
       try await cluster.holder(is: "n1")
       try await body(cluster)
@@ -53,7 +27,7 @@ struct NginxTests {
   func stopsLate() async throws {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
-      try startNginx(on: node).terminate()  // writes the configuration
+      try node.startNginx().terminate()  // writes the configuration
       let page = try node.run("cat", ["\(Repository.root)/Packaging/Documentation/tutorials/Container.md"]).output
       let command = try #require(page.firstMatch(of: /sh -c '(trap .+)'/)).output.1
         .replacing("nginx -", with: "nginx -e stderr -c /run/nginx/nginx.conf -")
@@ -86,7 +60,7 @@ struct NginxTests {
       try await cluster.expectMove {
         try cluster["n1"].require("pkill", ["-KILL", "-x", "nginx"])
       }
-      _ = try startNginx(on: cluster["n1"])
+      try cluster["n1"].startNginx()
       try await cluster.holder(is: "n1")
       _ = try await cluster.client()
       try expectCurl("10.0.10.39", from: cluster, answeredBy: "n1")

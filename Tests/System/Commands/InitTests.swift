@@ -96,6 +96,53 @@ struct InitTests {
     }
   }
 
+  @Test("Only a front page may answer 401 or 404, and only HTTPS on loopback may have any certificate")
+  func httpOptions() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      for (url, isFrontPage, verifies) in [
+        ("http://127.0.0.1", true, true), ("http://127.0.0.1/health", false, true), ("https://[::1]/", true, false),
+        ("https://localhost/health", false, false), ("https://example.org:8443/", true, true),
+      ] {
+        _ = try initialize(Self.usual + ["--check", url], on: testbed["n1"])
+        let text = try testbed["n1"].shell("cat /run/new/vipd.yaml; rm -r /run/new")
+        var expected = try #require(ClusterConfiguration.HTTPCheck(url: url))
+        expected.verifies = verifies
+        if isFrontPage { expected.statuses = [200...399, 401...401, 404...404] }
+        #expect(
+          try Configuration.ClusterFile.parse(text: text, fileName: "f").get().trackers[0].kind == .http(expected))
+        #expect(text.contains("lost its site") == isFrontPage && text.contains("expired certificate") == !verifies)
+      }
+    }
+  }
+
+  @Test("On a node, check warns about a program that the node's own trackers certainly lack")
+  func missingProgram() async throws {
+    try await Testbed.with(.lan()) { testbed in
+      let trackers: KeyValuePairs = [
+        "own": "script: [/nope], nodes: [n1]", "shell": "script: /nope -q, shell: true, nodes: [n1]",
+        "hidden": "script: [/run/hidden/nope]", "present": "script: [/bin/true]",
+      ]
+      var file = ClusterSupport.ClusterFile(trackers: trackers)
+      file.priorities = nil
+      func check(_ options: String..., on host: TestbedNode, isPrivileged: Bool = true) throws -> CommandResult {
+        try host.perform("mkdir -p -m 0 /run/hidden")
+        let limits = isPrivileged ? [] : ["--bounding-set", "-dac_override,-dac_read_search"]
+        try host.perform("cp '\(Programs.beside("vipctl"))' /run/vipctl")
+        return try host.run(
+          "setpriv", limits + ["/run/vipctl", "check", "-"] + options, input: file.text(for: .lan(nodes: 2)))
+      }
+      for (host, isPrivileged, expected) in [
+        ("n1", true, ["own", "shell", "hidden"]), ("n2", true, ["hidden"]), ("n2", false, []), ("n3", true, []),
+      ] {
+        let result = try check(on: testbed[host], isPrivileged: isPrivileged)
+        let named = result.output.matches(of: /tracker '(\w+)' runs/).map { String($0.1) }
+        #expect(result.status.isSuccess && named == expected, "\(host): \(result)")
+        let strict = try check("--strict", on: testbed[host], isPrivileged: isPrivileged)
+        #expect(strict.status.isSuccess == expected.isEmpty, "\(host): \(strict)")
+      }
+    }
+  }
+
   @Test("It replaces no file", arguments: [("vipd.yaml", false), ("key", true)])
   func existing(name: String, succeeds: Bool) async throws {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
@@ -168,7 +215,7 @@ struct InitTests {
         #expect(text.contains("timeout: 2s") == text.contains("{http:"), "\(text)")
         #expect(!text.contains(/connections:|300ms/), "\(text)")
         let canKeepConnections = options.hasPrefix("--traefik") && nodes.contains(",")
-        #expect(output.contains("resets open connections") == canKeepConnections, "\(output)")
+        #expect(output.contains("`connections: keep` and `interval: 300ms`") == canKeepConnections, "\(output)")
       }
     }
   }

@@ -146,6 +146,20 @@ struct PortSurveyTests {
     #expect(summaries.map { $0.isOnlyUnverified($0.addresses[0]) } == [true, false, false, false])
   }
 
+  @Test(
+    "Of the results of `verify`, only an outage is reported beside a failing check, and without advice",
+    arguments: [Reachability.Result.unreachable, .unreliable, .reachable, .unknown], [true, false])
+  func outageOfUnhealthyHolder(result: Reachability.Result, hasSucceeded: Bool) {
+    var situation = Situation()
+    situation.local.report.roles[0].fault = .init("proxy fails", .outage)
+    situation.successor.report.roles[0].reachability = Reachability(result: result, hasSucceeded: hasSucceeded)
+    let summary = situation.view.summary
+    let isOutage = result == .unreachable && hasSucceeded
+    #expect(summary.problems.map(\.kind) == (isOutage ? [.unhealthyHolder, .unreachable] : [.unhealthyHolder]))
+    #expect(summary.problems.allSatisfy { $0.fix.advice == nil })
+    #expect(summary.firstLine.contains("unreachable") == isOutage)
+  }
+
   @Test("The holder surveys the standbys for as long as one of them cannot connect")
   func surveyDuringOutage() {
     var outage = Situation()

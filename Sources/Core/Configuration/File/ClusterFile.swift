@@ -39,7 +39,7 @@ public enum ClusterFile {
     }
   }
 
-  /// Reads a text; see ``parse(bytes:fileName:localOnly:)``.
+  /// Reads a text; see ``parse(bytes:fileName:localOnly:programs:)``.
   public static func parse(text: String, fileName: String) -> Outcome {
     parse(bytes: Array(text.utf8), fileName: fileName)
   }
@@ -49,7 +49,10 @@ public enum ClusterFile {
   /// - Parameters:
   ///   - fileName: for diagnostics.
   ///   - localOnly: this host's addresses that are only on `lo` or a dummy interface, and the name of that interface.
-  public static func parse(bytes: [UInt8], fileName: String, localOnly: [IPAddress: String] = [:]) -> Outcome {
+  ///   - programs: nil not to look for the trackers' programs.
+  public static func parse(
+    bytes: [UInt8], fileName: String, localOnly: [IPAddress: String] = [:], programs: ProgramChecks? = nil
+  ) -> Outcome {
     let source = SourceText(bytes: bytes)
     var diagnostics = Diagnostics()
     var configuration: ClusterConfiguration?
@@ -62,6 +65,7 @@ public enum ClusterFile {
       controlSocket = root["control"]?["socket"]?.text
       validTrackers = root["trackers"].map(ClusterConfiguration.Tracker.readValid) ?? []
       configuration = try self.configuration(from: root, localOnly: localOnly, diagnostics: &diagnostics)
+      if let configuration, let programs { diagnostics.add(programs.diagnostics(in: configuration, root: root)) }
     } catch {
       diagnostics.all += (error as? Diagnostics)?.all ?? []
     }

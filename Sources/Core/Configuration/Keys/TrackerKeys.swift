@@ -323,6 +323,13 @@ extension ClusterConfiguration.HTTPCheck {
       }
     })
 
+  /// A check of this URL with the default options; nil if the URL is not valid.
+  public init?(url: String) {
+    let node = YAMLNode(key: "url", keyPosition: .start, position: .start, content: .scalar(url, isPlain: false))
+    guard let check = try? Self.urlFormat.read(node) else { return nil }
+    self = check
+  }
+
   static let urlFormat = Format<Self> { node in
     let expected = "a URL that starts with http:// or https://"
     let text = try Format<String>.text(expected) { $0 }.read(node)

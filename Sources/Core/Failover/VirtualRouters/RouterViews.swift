@@ -33,6 +33,11 @@ extension RouterController {
   public var primaryAddress: IPAddress { election.stateMachine.parameters.primaryAddress }
   var setup: RouterSetup { RouterSetup(configuration: configuration, isRemoved: isRemoved, binding: binding) }
 
+  /// Whether this host has no link to the network of a virtual address.
+  @inline(__always) public var lacksLink: Bool {
+    binding.blocker?.isCutOff == true || binding.placement?.missing.values.contains(where: \.isCutOff) == true
+  }
+
   /// Whether the virtual router neither participates nor has a move to finish.
   var isIdle: Bool {
     guard case .inactive = election.phase else { return false }

@@ -26,12 +26,18 @@ struct AddressDiagnosis {
       if cluster.isCutOff || isElecting { return [] }
       return [noHolder]
     }
-    if let failure = splitBrain ?? missingAddress(on: holder) { return [failure] }
-    if let failure = severalPrimaries(besides: holder) ?? unhealthyHolder(holder) { return [failure] }
+    if let failure = splitBrain ?? missingAddress(on: holder) ?? severalPrimaries(besides: holder) { return [failure] }
+    if let failure = unhealthyHolder(holder) { return [failure, outage(ofUnhealthy: holder)].compactMap(\.self) }
     // Prefer reporting an orphaned address: a standby with a different configuration verifies different addresses, so
     // its failed verification would only be a symptom.
     let unreachable = orphanedAddress(unknownTo: holder) ?? failedVerification(of: holder)
     return [unreachable, unreadyStandby].compactMap(\.self) + location.closedStandbys.map(closedPort)
+  }
+
+  /// A wrong check fails on a working holder too, so only `verify` shows when that holder stops serving clients.
+  private func outage(ofUnhealthy holder: String) -> Problem? {
+    guard let view = location.outsideView, view.state == .unreachable else { return nil }
+    return view.problem(of: location, on: holder)
   }
 
   private func failedVerification(of holder: String) -> Problem? {
@@ -40,7 +46,9 @@ struct AddressDiagnosis {
     if let withheld { problem.text += "; `failover` does not act, because \(withheld.reason)" }
     if withheld?.hasBetterStandby == false {
       // The advice to move the address could cause an outage.
-      problem.fix.advice = "check the service and the firewall on all nodes"
+      problem.fix.advice =
+        "check the service and the firewall on all nodes; if clients do get answers, "
+        + "let the nodes in through the clients' firewall rule, or remove `verify`"
     } else if problem.kind == .unreachable {
       problem.fix.advice = advice(forUnreachable: holder)
     } else if problem.kind == .neverReached {

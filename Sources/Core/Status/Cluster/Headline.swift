@@ -49,20 +49,30 @@ struct Headline {
   private func text(ofOutage outage: Problem) -> String {
     switch outage.kind {
     case .unhealthyHolder, .noHolder:
-      // Name a cause only if all addresses fail. Otherwise the cause might belong to another virtual router.
-      guard summary.addresses.allSatisfy(\.state.isFailure) else { return summary.verdict }
-      let holders = summary.addresses.flatMap(\.holders)
-      let suspects = summary.problems.filter { problem in holders.isEmpty || holders.contains { $0 == problem.node } }
-      // Prefer other causes to a silent node, which may have been down for days and be unrelated to this outage.
-      let causes = [.blocked, .tracker, .drainedNode] + Self.nodeFaults
-      guard let cause = first(of: causes, in: suspects) else { return summary.verdict }
-      return "\(summary.verdict): \(words(for: cause))"
+      let confirmedOutage = summary.problems.first { problem in
+        let address = summary.addresses.first { $0.virtualRouter == problem.virtualRouter }
+        return problem.kind == .unreachable && address?.state == .unhealthy
+      }
+      guard let confirmedOutage else { return verdictWithCause }
+      return "\(words(for: confirmedOutage)); \(verdictWithCause)"
     case .unreachable:
       let conflict = summary.problems.first { $0.kind == .addressConflict && $0.address == outage.address }
       guard let conflict else { return summary.verdict }
       return "\(summary.verdict): \(words(for: conflict))"
     default: return words(for: outage)
     }
+  }
+
+  /// The verdict on unhealthy or unheld addresses, with the node's fault that explains it.
+  private var verdictWithCause: String {
+    // Name a cause only if all addresses fail. Otherwise the cause might belong to another virtual router.
+    guard summary.addresses.allSatisfy(\.state.isFailure) else { return summary.verdict }
+    let holders = summary.addresses.flatMap(\.holders)
+    let suspects = summary.problems.filter { problem in holders.isEmpty || holders.contains { $0 == problem.node } }
+    // Prefer other causes to a silent node, which may have been down for days and be unrelated to this outage.
+    let causes = [.blocked, .tracker, .drainedNode] + Self.nodeFaults
+    guard let cause = first(of: causes, in: suspects) else { return summary.verdict }
+    return "\(summary.verdict): \(words(for: cause))"
   }
 
   private func first(of kinds: [Problem.Kind], in problems: [Problem]) -> Problem? {

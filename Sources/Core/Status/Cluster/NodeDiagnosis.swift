@@ -55,11 +55,17 @@ struct NodeDiagnosis {
     return shown.map { reported in
       var problem = reported
       problem.node = node
+      // If the same check passes on another node, its keys are right.
+      if problem.kind == .tracker, passesOnAnyNode(tracker: problem.subject) { problem.fix.advice = nil }
       // On the holder, a missing address, a failed hook, or a missing Swarm task affects clients, so it is critical.
       let affectsService = [.failedHook, .missingAddress, .swarm].contains(problem.kind)
       if affectsService, let router = problem.virtualRouter, held.contains(router) { problem.severity = .critical }
       return problem
     }
+  }
+
+  private func passesOnAnyNode(tracker name: String?) -> Bool {
+    cluster.liveNodes.flatMap(\.known.report.trackers).contains { $0.name == name && $0.failure == nil }
   }
 
   /// One warning if the live nodes' configurations differ. It names the minority first, and is the same on all nodes.

@@ -131,9 +131,10 @@ extension HistoryEntry {
   public init(
     _ outage: AttemptLog.UnreachablePeriod, of virtualRouter: String, seenFrom node: String, endedAt end: Duration
   ) {
+    let caveat = outage.wasObserverCutOff ? "\(node) had lost its own link; " : ""
     self.init(
       time: end.timestamp(), virtualRouter: virtualRouter, kind: .outage(outage.length, observers: [node]),
-      cause: NodeReport.short(outage.cause))
+      cause: NodeReport.short(caveat + outage.cause))
   }
 
   /// A key that tells entries apart, and puts them in the same order on all nodes.

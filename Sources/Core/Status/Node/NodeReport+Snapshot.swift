@@ -36,7 +36,8 @@ extension StatusSnapshot {
 
   private func problem(of tracker: TrackerState) -> Problem {
     let grace = diagnosis.isIgnored(tracker: tracker.name) ? "; that is \(MessageFormatter.graceExplanation)" : ""
-    return Problem(.tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)\(grace)")
+    return Problem(
+      .tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)\(grace)", advice: tracker.advice)
   }
 
   /// The warning while the node is drained: `drained by an admin for another 29 min, until 2026-03-01 02:16 UTC`.

@@ -96,6 +96,8 @@ public struct AttemptLog: Sendable {
     /// The outage's length. It is counted in attempts, so it is exact to a second.
     public var length: Duration
     public var cause: String
+    /// Whether the node that measured the outage lacked its own link meanwhile. Clients may then have been served.
+    public var wasObserverCutOff = false
   }
 
   /// The new result after an attempt, and the outage that has ended with it, if any.
@@ -108,6 +110,8 @@ public struct AttemptLog: Sendable {
   /// Whether each attempt succeeded, the oldest first.
   private var answers: [Bool] = []
   private var failuresInARow = 0
+  /// Whether this node has lacked its link since the last attempt that did not fail.
+  private var wasCutOff = false
   private var lastFailure = ""
   private var lastFailedAddresses: [IPAddress]?
   private var lastAttempt: Instant?
@@ -137,6 +141,7 @@ public struct AttemptLog: Sendable {
     let oldOutage = outage
     if !hasRecentAttempt(at: now) { forget(because: nil) }
     lastAttempt = now
+    if !attempt.isFailure { wasCutOff = false }
 
     switch attempt {
     case .impossible(let reason): forget(because: NodeReport.short(reason))
@@ -157,6 +162,9 @@ public struct AttemptLog: Sendable {
     return Change(reachability: latest, endedOutage: endedOutage)
   }
 
+  /// Records that this node has no link to the addresses at the moment.
+  public mutating func recordLostLink() { wasCutOff = true }
+
   private func hasRecentAttempt(at now: Instant) -> Bool {
     guard let lastAttempt else { return false }
     return now - lastAttempt < Self.maxAge
@@ -166,7 +174,9 @@ public struct AttemptLog: Sendable {
   /// cluster starts without a holder.
   private var outage: UnreachablePeriod? {
     guard latest.result == .unreachable, latest.hasSucceeded else { return nil }
-    return UnreachablePeriod(length: ClusterConfiguration.Verification.interval * failuresInARow, cause: lastFailure)
+    return UnreachablePeriod(
+      length: ClusterConfiguration.Verification.interval * failuresInARow, cause: lastFailure,
+      wasObserverCutOff: wasCutOff)
   }
 
   private mutating func forget(because reason: String?) {

@@ -98,17 +98,20 @@ public struct TrackerState: Sendable {
   let since: Duration
   /// The last result in one line.
   let detail: String
+  /// Which of the check's keys may be wrong; nil if the result does not suggest that.
+  let advice: String?
   /// The check's counters and last output; nil before the helper's first report.
   let statistics: Statistics?
 
   public init(
     of definition: ClusterConfiguration.Tracker, _ result: Result, since: Duration, detail: String,
-    statistics: Statistics?
+    advice: String? = nil, statistics: Statistics?
   ) {
     self.definition = definition
     self.result = result
     self.since = since
     self.detail = detail
+    self.advice = advice
     self.statistics = statistics
   }
 

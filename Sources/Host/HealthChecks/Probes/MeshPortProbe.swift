@@ -23,7 +23,9 @@ struct MeshPortProbe: Probe {
       for await result in group where result.verdict == .success {
         return CheckResult(.success, "\(result.detail), but not from every task of \(service.name): \(first.detail)")
       }
-      return CheckResult(first.verdict, "no task of \(service.name) answers through this node: \(first.detail)")
+      return CheckResult(
+        first.verdict, "no task of \(service.name) answers through this node: \(first.detail)",
+        rejection: first.rejection)
     }
   }
 }

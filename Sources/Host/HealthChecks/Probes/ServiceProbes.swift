@@ -61,15 +61,16 @@ extension ClusterConfiguration.HTTPCheck {
   fileprivate func result(for response: HTTPResponse) -> CheckResult {
     let status = "HTTP status \(response.status)"
     guard statuses.contains(where: { $0.contains(response.status) }) else {
+      let rejection: TrackerReport.Rejection? = (400...499).contains(response.status) ? .clientError : nil
       // A web server's own error page only repeats the status, in HTML.
       let isWorthQuoting = response.status >= 400 && response.body.first != UInt8(ascii: "<")
       // In a longer response, vipd cannot know which line has the cause.
       let isOneLine =
         response.body.count < Self.maxQuotedBytes && response.body.split(separator: UInt8(ascii: "\n")).count == 1
       guard isWorthQuoting, isOneLine, let line = lastLine(of: response.body[...]) else {
-        return CheckResult(.failure, status)
+        return CheckResult(.failure, status, rejection: rejection)
       }
-      return CheckResult(.failure, "\(status): \(ProgramOutput.quoted(line))")
+      return CheckResult(.failure, "\(status): \(ProgramOutput.quoted(line))", rejection: rejection)
     }
     guard response.containsText else {
       return CheckResult(.failure, "\(status), but the response does not contain \"\(body ?? "")\"")
@@ -140,7 +141,9 @@ extension CheckResult {
     if failure == .timeout {
       self.init(.timeout, "no response within \(timeout.inWords)")
     } else {
-      self.init(failure.code == ETIMEDOUT ? .timeout : .failure, "\(service): \(failure.reason)")
+      self.init(
+        failure.code == ETIMEDOUT ? .timeout : .failure, "\(service): \(failure.reason)",
+        rejection: failure.isTLSError ? .tlsError : nil)
     }
   }
 }

@@ -21,6 +21,8 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   public var isStopping = false
   /// Why a failed check is less bad than it looks; nil for an ordinary failure, and while all is well.
   public var benignCause: BenignCause?
+  /// How the server has rejected the latest HTTP check; nil for all other results.
+  public var rejection: Rejection?
   /// The number in a file, which is added to the priority while the tracker is up; nil for other trackers.
   public var dynamicWeight: Int?
   /// The end of a script's output, without control characters and cut like the detail, but longer; nil if there was
@@ -42,7 +44,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
 
   private enum CodingKeys: String, CodingKey {
     case name, kind, isUp, detail, isStopping, dynamicWeight, output, lastCheckDuration, lastCheckBegin
-    case successes, failures, checks, timeouts, verdict
+    case successes, failures, checks, timeouts, verdict, rejection
     // The daemon and its helpers may be different versions.
     case benignCause = "excuse"
   }
@@ -53,6 +55,21 @@ public struct TrackerReport: Codable, Sendable, Hashable {
     case elsewhere
     /// The Swarm's managers do not answer. Containers continue to serve then.
     case noQuorum
+  }
+
+  /// A failure of an HTTP check that a working server causes too, if the check's options are wrong.
+  public enum Rejection: String, Codable, Sendable, Hashable {
+    /// A status from 400 to 499. RFC 9110 §15.5
+    case clientError
+    case tlsError
+
+    /// Names the keys that may be wrong.
+    public var advice: String {
+      switch self {
+      case .clientError: "if clients are served, set the check's `status` or `host`"
+      case .tlsError: "if clients are served, set the check's `host` or `verify: false`"
+      }
+    }
   }
 
   /// The report before the first check.
@@ -81,9 +98,14 @@ struct CheckResult: Sendable, Hashable {
   let isStopping: Bool
   /// See ``TrackerReport/benignCause``.
   var benignCause: TrackerReport.BenignCause?
+  /// See ``TrackerReport/rejection``.
+  let rejection: TrackerReport.Rejection?
 
-  init(_ verdict: Verdict, _ detail: String, dynamicWeight: Int? = nil, output: String? = nil, isStopping: Bool = false)
-  {
+  init(
+    _ verdict: Verdict, _ detail: String, dynamicWeight: Int? = nil, output: String? = nil, isStopping: Bool = false,
+    rejection: TrackerReport.Rejection? = nil
+  ) {
+    self.rejection = rejection
     self.isStopping = isStopping
     self.verdict = verdict
     self.detail = oneLine(detail)
@@ -109,6 +131,7 @@ extension TrackerReport {
   mutating func update(with result: CheckResult) {
     detail = result.detail
     output = result.output
+    rejection = result.rejection
     isStopping = result.isStopping
     // Until `rise` checks have passed, the last failure is why the tracker is down.
     if result.verdict != .success || isUp == true { benignCause = result.benignCause }

@@ -2,6 +2,7 @@ import ArgumentParser
 import Configuration
 import ConfigurationFiles
 import Doctor
+import Glibc
 import HostTools
 import NetworkTypes
 
@@ -13,7 +14,7 @@ struct CheckCommand: AsyncParsableCommand {
     abstract: "Check cluster files, and summarize what they do.",
     discussion: """
       Prints errors as file:line:column, and warns about valid settings that are probably mistakes, for example a weight that can \
-      never move an address. vipd accepts and rejects the same files, with one exception: on a node whose \
+      never move an address, or a script that this node lacks. vipd accepts and rejects the same files, with one exception: on a node whose \
       address is only on lo or a dummy interface, this command fails, and vipd waits for that to change. Requires neither a running vipd nor privileges.
 
       Exit codes: 0 all files are valid; 1 at least one is not; 64 usage error.
@@ -40,15 +41,17 @@ struct CheckCommand: AsyncParsableCommand {
   func run() async throws {
     var allAreValid = true
     let interfaces = HostInterface.all()
+    let hostAddresses = Set(interfaces.flatMap(\.addresses).map(\.ip))
+    let programs = ProgramChecks(hostAddresses: hostAddresses, isMissing: Self.isMissing)
     let paths = files.isEmpty ? [ClusterFile.standardPath] : files
     for (index, file) in paths.enumerated() {
       do throws(UnreadableFile) {
-        let outcome = try ClusterFile.load(path: file, localOnly: interfaces.localOnlyAddresses)
+        let outcome = try ClusterFile.load(path: file, localOnly: interfaces.localOnlyAddresses, programs: programs)
         let report = CheckReport(outcome)
         let separator = index > 0 && !json ? "\n" : ""
         Terminal.write(separator + (json ? report.json() : report.text(color.style)))
-        if files.isEmpty { warnIfNoNode(of: outcome, on: interfaces) }
-        if helpers, await !isUsableByHelpers(outcome, on: interfaces) { allAreValid = false }
+        if files.isEmpty { warnIfNoNode(of: outcome, on: hostAddresses) }
+        if helpers, await !isUsableByHelpers(outcome, on: hostAddresses) { allAreValid = false }
         if report.exitCode(strict: strict) != 0 { allAreValid = false }
       } catch {
         Terminal.report(error.description)
@@ -58,10 +61,16 @@ struct CheckCommand: AsyncParsableCommand {
     if !allAreValid { throw ExitCode.failure }
   }
 
-  private func isUsableByHelpers(_ outcome: ClusterFile.Outcome, on interfaces: [HostInterface]) async -> Bool {
+  /// False if the caller may not examine the path.
+  private static func isMissing(_ path: String) -> Bool {
+    guard access(path, F_OK) != 0 else { return false }
+    return errno == ENOENT || errno == ENOTDIR
+  }
+
+  private func isUsableByHelpers(_ outcome: ClusterFile.Outcome, on hostAddresses: Set<IPAddress>) async -> Bool {
     guard let configuration = outcome.configuration else { return false }
     // With `vipd --node`, the host need not have an address of the file.
-    let own = try? configuration.node(holding: Set(interfaces.flatMap(\.addresses).map(\.ip)))
+    let own = try? configuration.node(holding: hostAddresses)
     let access = HelperAccess(configuration, on: own.map { [$0] } ?? configuration.nodes)
     guard let problem = await access.unreadableFile() ?? access.untrustedFile else { return true }
     Terminal.report("\(outcome.fileName): \(problem.sentence)")
@@ -69,10 +78,10 @@ struct CheckCommand: AsyncParsableCommand {
   }
 
   /// Warns if the host's own file has no node for this host, as with an example that was not edited.
-  private func warnIfNoNode(of outcome: ClusterFile.Outcome, on interfaces: [HostInterface]) {
+  private func warnIfNoNode(of outcome: ClusterFile.Outcome, on hostAddresses: Set<IPAddress>) {
     guard let configuration = outcome.configuration else { return }
     do throws(NodeSearchError) {
-      _ = try configuration.node(holding: Set(interfaces.flatMap(\.addresses).map(\.ip)))
+      _ = try configuration.node(holding: hostAddresses)
     } catch {
       Terminal.report("warning: \(error)")
     }

@@ -87,7 +87,10 @@ struct StarterFile {
     var lines = nodes.map { "  - {\($0.keys)}" }
     if !checks.isEmpty {
       lines += ["", "# Health checks. Each node checks its own host.", "trackers:"]
-      lines += zip(trackerNames, checks).map { name, check in "  \(name): {\(check.keys)}" }
+      for (name, check) in zip(trackerNames, checks) {
+        lines += check.options.flatMap(\.comment).map { "  # \($0)" }
+        lines.append("  \(name): {\(check.keys)}")
+      }
     }
     if isPair {
       if checks.isEmpty { lines += ["", "# trackers:    # The check below needs this line too."] }
@@ -181,13 +184,16 @@ struct CheckArgument {
   let kind: String
   /// As YAML.
   let value: String
+  fileprivate private(set) var options: [HTTPOption] = []
 
   init(_ text: String) throws {
     let prefix = String(text.prefix { $0 != "=" })
     let rest = String(text.dropFirst(prefix.count + 1))
     if text.hasPrefix("http://") || text.hasPrefix("https://") {
       kind = "http"
-      value = text.yaml
+      options = HTTPOption.needed(for: text)
+      let settings = ["url: \(text.yaml)"] + options.map(\.setting)
+      value = options.isEmpty ? text.yaml : "{\(settings.joined(separator: ", "))}"
     } else if prefix == "docker" {
       kind = prefix
       value = "{service: \(rest.yaml)}"
@@ -211,5 +217,36 @@ struct CheckArgument {
     guard !needsShell else { throw ValidationError("no shell runs this command (put it into a script, and name that)") }
     let words = command.split(separator: " ").map { String($0).yaml }
     return "[\(words.joined(separator: ", "))]"
+  }
+}
+
+/// A setting without which an HTTP check would fail on working servers, with a comment that gives its price.
+private struct HTTPOption {
+  let setting: String
+  let comment: [String]
+
+  /// 403 is left out, because nginx returns it after a node has lost its index page.
+  private static let frontPageStatuses = HTTPOption(
+    setting: "status: [200-399, 401, 404]",
+    comment: [
+      "A working server may answer 401 or 404 here, for example after certbot has run. So a node that has lost its site,",
+      "and answers 404, keeps the address. A health URL without `status` is better.",
+    ])
+
+  private static let anyCertificate = HTTPOption(
+    setting: "verify: false",
+    comment: [
+      "No ordinary certificate is valid for this URL. With `verify: false`, an expired certificate goes unnoticed.",
+      "Caddy and some other servers also need your site's name beside `url`, as in `host: www.example.com`.",
+    ])
+
+  /// Empty for an invalid URL, which the parser reports later.
+  static func needed(for url: String) -> [HTTPOption] {
+    guard let check = ClusterConfiguration.HTTPCheck(url: url) else { return [] }
+    var options: [HTTPOption] = []
+    let path = check.target.prefix { $0 != "?" }
+    if path == "/" { options.append(frontPageStatuses) }
+    if check.isSecure, check.service.isLoopback { options.append(anyCertificate) }
+    return options
   }
 }

@@ -132,6 +132,12 @@ struct ScriptConverter {
     -> [String]
   {
     let words = command.words
+    if let quote = words[0].first, "“”„‘’‚«»".contains(quote) {
+      log.error(
+        "begins with the typographic quote \(quote), which keepalived reads as a part of the program's name "
+          + "(replace both quotes with \")", about: words[0], at: place)
+      return words
+    }
     // In a shell, a check such as `ps aux | grep nginx` finds itself, and always passes.
     let trial = purpose == .check ? "; then stop the service once, and confirm that the check fails" : ""
     let startsWithShellSyntax = words[0].wholeMatch(of: #/if|exit|\[\[|!|[<(].*|[^/].*[/=].*/#) != nil

@@ -41,7 +41,8 @@ struct CheckFindings {
     guard report.isUp != true, !mayFailHere else { return nil }
     return Problem(
       .tracker, .warning, name, seen: "the check fails now: \(report.detail)",
-      why: "this node would not take over from healthy nodes", advice: DaemonFindings.trackerAdvice,
+      why: "this node would not take over from healthy nodes",
+      advice: DaemonFindings.trackerAdvice(adding: report.rejection?.advice),
       fix: tracker.commandsToExamine)
   }
 

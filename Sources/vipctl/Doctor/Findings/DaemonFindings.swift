@@ -66,7 +66,7 @@ struct DaemonFindings: Sendable {
     if isErrorOfThisHost(problem) { finding.severity = .error }
     finding.consequence = consequence(of: problem)
     finding.fix.commands = commands(for: problem)
-    if problem.kind == .tracker, problem.fix.advice == nil { finding.fix.advice = Self.trackerAdvice }
+    if problem.kind == .tracker { finding.fix.advice = Self.trackerAdvice(adding: reportedAdvice(for: problem)) }
     if problem.kind == .notReloaded, problem.fix.advice == nil {
       finding.fix.advice = "correct the file, and run `vipctl reload`"
     }
@@ -212,7 +212,17 @@ struct DaemonFindings: Sendable {
 
   // MARK: Trackers
 
-  static let trackerAdvice = "repair what it checks, or correct the check in the cluster file"
+  /// - Parameter keyAdvice: which of the check's keys may be wrong, if its result shows that.
+  static func trackerAdvice(adding keyAdvice: String?) -> String {
+    guard let keyAdvice else { return "repair what it checks, or correct the check in the cluster file" }
+    return "\(keyAdvice); otherwise, repair what it checks"
+  }
+
+  /// The advice in the node's own report. The summary has it only if the check fails on all nodes.
+  private func reportedAdvice(for problem: Problem) -> String? {
+    let report = status.nodes?.first { $0.node == problem.node }?.report
+    return report?.health.problems.first { $0.kind == problem.kind && $0.subject == problem.subject }?.fix.advice
+  }
 
   /// Whether a tracker was never up since vipd started. The mistake is then in the file, or in the host's setup.
   private func hasNeverPassed(_ tracker: TrackerStatus) -> Bool {

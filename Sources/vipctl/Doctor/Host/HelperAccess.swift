@@ -44,8 +44,7 @@ public struct HelperAccess {
     Problem(
       .clusterFile, .error, path, seen: seen,
       why: "after the next restart or upgrade, health checks, hooks, and alerts would fail",
-      advice:
-        "`chown root /etc/vipd`, and \(ClusterFile.repair(path)); the group vipd must be able to enter the directory",
+      advice: "`chown root:vipd /etc/vipd && chmod 750 /etc/vipd`, and \(ClusterFile.repair(path))",
       fix: [])
   }
 }

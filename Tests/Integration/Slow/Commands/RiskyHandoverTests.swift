@@ -45,7 +45,7 @@ struct RiskyHandoverTests {
       for node in cluster.testbed.nodes { try node.filterInput("tcp dport 80 ip saddr 10.0.10.31-10.0.10.32 drop") }
       try cluster.startAll()
       try await cluster.holder(is: "n1")
-      try await cluster.waitForProblems([.neverReached], on: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "on all nodes; if clients do get answers", "or remove `verify`")
       for result in try [cluster.vipctl("move", "n2", on: "n1"), cluster.vipctl("drain", on: "n2")] {
         #expect(result.status.isSuccess && result.output.contains("note: `verify` has never succeeded"), "\(result)")
       }

@@ -2,6 +2,7 @@ import Status
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 
@@ -10,6 +11,29 @@ import Testing
 struct VerifyTests {
   private func vipctl(_ words: String..., on node: TestbedNode) throws -> CommandResult {
     try node.run(Programs.beside("vipctl"), words)
+  }
+
+  @Test("The history says if the observer of an outage had lost its own link, and only then")
+  func cutOffObserver() async throws {
+    try await Cluster.withReachableAddress(on: .lan(nodes: 2)) { cluster in
+      func awaitResult(_ result: Reachability.Result) async throws {
+        try await cluster.wait(until: "n2 finds it \(result)") {
+          try cluster.router(on: "n2").reachability?.result == result
+        }
+      }
+      let cut = try await cluster.inject(.linkDown, on: "n2")
+      try await awaitResult(.unreachable)
+      try await cut.repair()
+      try await awaitResult(.reachable)
+      try await cluster.awaitStatus(on: "n2", saying: "OK, ")
+      try cluster["n1"].filterInput("tcp dport 80 drop")
+      try await awaitResult(.unreachable)
+      try cluster["n1"].openInput()
+      try await cluster.wait(until: "only the first outage names the link") {
+        let outages = try JSON.decode(TransitionRecord.self, from: cluster.n1.ask("/v1/history").body).outages
+        return outages?.map { $0.cause.contains("n2 had lost its own link") } == [true, false]
+      }
+    }
   }
 
   @Test("Without a check, a dead service is only called held. With verify, it is a warning until its first answer")
