@@ -42,7 +42,7 @@ if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
   if [ -f /etc/vipd/vipd.yaml ] && ! vipctl check >/dev/null 2>&1; then
     # The errors quote the file, which may contain secrets, so they stay out of the package manager's log.
     echo "vipd: the old version is still running, because the new one rejects /etc/vipd/vipd.yaml (vipctl check shows why)" >&2
-    echo "vipd: correct the file now, because a restarted helper or a reboot would fail (then vipctl reload && systemctl restart vipd)" >&2
+    echo "vipd: correct the file now, because a restarted helper or a reboot would fail (then vipctl check && systemctl restart vipd)" >&2
   elif vipctl check --helpers >/dev/null && vipctl reload --dry-run >/dev/null; then
     systemctl restart vipd.service || :
   else

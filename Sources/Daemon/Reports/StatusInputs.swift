@@ -1,5 +1,4 @@
 import Configuration
-import Docker
 import Failover
 import Glibc
 import HealthChecks

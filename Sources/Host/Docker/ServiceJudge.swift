@@ -49,7 +49,7 @@ public struct ServiceJudge: Sendable {
     self.workload = workload
   }
 
-  private var service: String { workload.name }
+  private var name: String { workload.name }
 
   public var hasRunningContainer: Bool { containers.contains(where: \.isRunning) }
 
@@ -75,7 +75,7 @@ public struct ServiceJudge: Sendable {
     watchedProcess = nil
     let health =
       if isInMesh {
-        ServiceHealth(.working, "Docker responds, and \(service) is in the routing mesh")
+        ServiceHealth(.working, "Docker responds, and \(name) is in the routing mesh")
       } else if hasRunningContainer {
         healthOfRunningContainers()
       } else {
@@ -89,17 +89,17 @@ public struct ServiceJudge: Sendable {
     let running = containers.filter(\.isRunning)
     for container in running where container.isHealthy && isAlive(container.id) {
       watchedProcess = processes[container.id]?.watched
-      return ServiceHealth(.working, "\(service) runs here: \(container.status)")
+      return ServiceHealth(.working, "\(name) runs here: \(container.status)")
     }
     if running.contains(where: { lifecycles[$0.id]?.stage == .stopping }) {
       // The Swarm also stops a container because it has failed.
       let isPlanned = state == .working || state == .stopping
-      return ServiceHealth(isPlanned ? .stopping : .failed, "\(service) is being stopped here")
+      return ServiceHealth(isPlanned ? .stopping : .failed, "\(name) is being stopped here")
     }
     for container in running where isAlive(container.id) {
-      return ServiceHealth(.failed, "\(service) is not healthy here: \(container.status)")
+      return ServiceHealth(.failed, "\(name) is not healthy here: \(container.status)")
     }
-    return ServiceHealth(.failed, "\(service) has exited here")
+    return ServiceHealth(.failed, "\(name) has exited here")
   }
 
   private mutating func isAlive(_ id: Container.ID) -> Bool {
@@ -112,14 +112,14 @@ public struct ServiceJudge: Sendable {
   private func absence(_ placement: ServicePlacement?) -> ServiceHealth {
     switch placement {
     case .elsewhere:
-      return ServiceHealth(.elsewhere, "the Swarm runs \(service) on other nodes")
+      return ServiceHealth(.elsewhere, "the Swarm runs \(name) on other nodes")
     case .nowhere:
-      return ServiceHealth(.failed, "\(service) has no replica on any node")
+      return ServiceHealth(.failed, "\(name) has no replica on any node")
     case .noSuchService(let similar):
       let hint = similar.map { "; did you mean \($0)?" } ?? ""
-      return ServiceHealth(.failed, "the Swarm has no service \(service)\(hint)")
+      return ServiceHealth(.failed, "the Swarm has no service \(name)\(hint)")
     case .noSwarm:
-      let cause = "`service: \(service)` matches only Swarm tasks, and this host is not in a Swarm"
+      let cause = "`service: \(name)` matches only Swarm tasks, and this host is not in a Swarm"
       return ServiceHealth(.failed, "\(cause) (for other containers, use `container` instead)")
     case .wanted(let error?):
       return notRunning(because: Engine.quotation(of: error))
@@ -131,12 +131,12 @@ public struct ServiceJudge: Sendable {
 
   private var withoutContainer: ServiceHealth {
     switch workload {
-    case .service(let name): ServiceHealth(.failed, "\(name) has no container here")
-    case .container(let name): ServiceHealth(.failed, "no container here is named \(name)")
+    case .service: ServiceHealth(.failed, "\(name) has no container here")
+    case .container: ServiceHealth(.failed, "no container here is named \(name)")
     }
   }
 
   private func notRunning(because cause: String) -> ServiceHealth {
-    ServiceHealth(.failed, "\(service) is not running here: \(cause)")
+    ServiceHealth(.failed, "\(name) is not running here: \(cause)")
   }
 }

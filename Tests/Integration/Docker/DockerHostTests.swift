@@ -242,10 +242,11 @@ struct DockerHostTests {
       let file = Self.clusterFile.replacing("container: web", with: "service: web")
         .replacing(", verify: {tcp: 80}, preempt: false", with: "")
       try hosts.createService(file: file, options: "--cap-add NET_ADMIN", on: "n2")
-      try await hosts.expect(tracker: "web", on: "n1", isUp: false, saying: "no container here is named web")
+      try await hosts.expect(tracker: "web", on: "n1", isUp: false, saying: "web has no container here")
       try hosts.run(
         "docker service create --no-resolve-image --name web --replicas 2 --publish mode=host,target=80,published=80 web",
         on: "n2")
+      try await hosts.expect(tracker: "web", on: "n1", isUp: true, saying: "web runs here")
       try await hosts.expect("n1")
 
       let update = "docker service update --no-resolve-image web"

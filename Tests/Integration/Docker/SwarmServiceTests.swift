@@ -31,7 +31,7 @@ struct SwarmServiceTests {
 
   /// It exists only for the tracker. The hosts themselves answer the clients.
   private static let proxy = """
-    docker service create --detach --name proxy --mode global \
+    docker service create --name proxy --mode global \
     --no-healthcheck --stop-grace-period 2s --entrypoint /bin/sleep vipd 9999
     """
 
@@ -66,7 +66,7 @@ struct SwarmServiceTests {
       try expectChecksCannotReadKey(swarm)
       try await expectQuietStart(swarm)
       try expectDoctorFindsOverlappingNetwork(swarm)
-      try expectWrongCommandsAreRefused(swarm)
+      try expectSecondVipdIsRefused(swarm)
 
       let client = try TrafficClient(
         from: testbed.client, to: "10.0.10.48", period: .milliseconds(10), deadline: .seconds(10))
@@ -278,8 +278,7 @@ struct SwarmServiceTests {
     #expect(try swarm.run(Self.doctor, on: "n1").contains("it uses 10.0.10.32/27, which includes 10.0.10.48"))
   }
 
-  private func expectWrongCommandsAreRefused(_ swarm: SwarmHosts) throws {
-    // Mistakes that would otherwise look like a working service.
+  private func expectSecondVipdIsRefused(_ swarm: SwarmHosts) throws {
     let run = "docker run --rm --network host --cap-add NET_ADMIN --volume /run/vipd.yaml:/etc/vipd/vipd.yaml vipd"
     let second = try swarm.testbed["n1"].run("sh", ["-c", "\(run) 2>&1"])
     #expect(second.status == .exited(78) && second.output.contains("another vipd runs on this host"), "\(second)")

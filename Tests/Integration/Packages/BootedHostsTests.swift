@@ -505,7 +505,7 @@ struct BootedHostsTests {
   private func upgradeWithUnreadableKey(_ host: BootedHost, seenFrom peer: BootedHost) async throws {
     let pid = try host.unit("MainPID")
     try host.must("chown", "root", "/etc/vipd/key")
-    try host.must("sh", "-c", "dpkg --install /tmp/next.deb 2>&1 | grep 'cannot read the cluster key'")
+    try host.must("sh", "-c", "dpkg --install /tmp/next.deb 2>&1 | grep 'can no longer open the cluster key'")
     #expect(try host.unit("MainPID") == pid)
     try await eventually(within: .seconds(60), "another node's status names the key") {
       let problems = try peer.status().summary?.problems ?? []

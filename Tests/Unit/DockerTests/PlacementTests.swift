@@ -9,7 +9,7 @@ struct SwarmPlacementTests {
     _ number: Int, on node: String?, _ state: String, desired: String = "running", error: String? = nil, slot: Int? = 1
   ) -> SwarmTask {
     SwarmTask(
-      serviceID: "web", createdAt: "\(number)", nodeID: node, slot: slot, desiredState: desired,
+      createdAt: "\(number)", nodeID: node, slot: slot, desiredState: desired,
       status: .init(state: state, err: error))
   }
 

@@ -1,6 +1,5 @@
 import Configuration
 import ControlAPI
-import Docker
 import Glibc
 import Logging
 import NIOCore

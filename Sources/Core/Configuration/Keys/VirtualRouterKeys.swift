@@ -110,7 +110,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
   private static let candidateFormat = Format<NodeName>.name()
     .map({ ClusterConfiguration.Participant(node: $0, priority: .addressOwner) }, back: { $0.node })
 
-  static let intervalFormat = Format<AdvertisementInterval> { node in
+  private static let intervalFormat = Format<AdvertisementInterval> { node in
     let centiseconds = try Format.duration(.milliseconds(10) ... .milliseconds(40_950)).read(node) / .milliseconds(10)
     guard let whole = Int(exactly: centiseconds), let interval = AdvertisementInterval(centiseconds: whole) else {
       throw node.mismatch("a multiple of 10ms")

@@ -45,18 +45,13 @@ public struct EngineEvents: Sendable {
     watch = .response(to: request, at: engine.socket)
   }
 
-  /// Returns at an event, at the end of one of these processes, or at the deadline.
-  ///
-  /// - Returns: False at the deadline.
-  @discardableResult
-  public func wait(for processes: [WatchedProcess], until deadline: Instant, using waiting: any DescriptorWaiting)
-    async -> Bool
-  {
-    var descriptors = processes.filter { $0.blocker == nil }.map(\.descriptor)
+  /// Returns at an event, at the end of the process, or at the deadline.
+  public func wait(for process: WatchedProcess?, until deadline: Instant, using waiting: any DescriptorWaiting) async {
+    var descriptors: [CInt] = []
+    if let process, process.blocker == nil { descriptors.append(process.descriptor) }
     if let watch { descriptors.append(watch.descriptor) }
-    let isEarly = await waiting.untilReadable(descriptors, or: deadline)
+    _ = await waiting.untilReadable(descriptors, or: deadline)
     _ = watch?.readNotifications()
-    withExtendedLifetime(processes) {}
-    return isEarly
+    withExtendedLifetime(process) {}
   }
 }

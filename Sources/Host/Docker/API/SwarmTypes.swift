@@ -23,7 +23,7 @@ public struct SwarmInfo: Decodable, Sendable {
 }
 
 /// An element of `GET /nodes`.
-public struct SwarmNode: Decodable, Sendable {
+struct SwarmNode: Decodable, Sendable {
   var id: String
   var spec: Spec
   /// Empty until the node has joined.
@@ -114,7 +114,6 @@ public struct SwarmService: Decodable, Sendable {
 
 /// An element of `GET /tasks`: one attempt to run one replica.
 struct SwarmTask: Decodable, Sendable {
-  var serviceID: String
   var createdAt: String
   /// Nil while no node is suitable.
   var nodeID: String?

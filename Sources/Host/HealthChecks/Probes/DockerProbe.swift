@@ -56,7 +56,7 @@ struct DockerProbe: Probe {
   }
 
   func rest(until nextCheck: Instant, _ descriptors: any DescriptorWaiting) async {
-    await events.wait(for: [watchedProcess].compactMap(\.self), until: nextCheck, using: descriptors)
+    await events.wait(for: watchedProcess, until: nextCheck, using: descriptors)
   }
 
   mutating func stop() async {

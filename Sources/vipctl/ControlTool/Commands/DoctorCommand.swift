@@ -164,7 +164,7 @@ extension Problem {
         + "and with firewalld, `firewall-cmd --add-protocol=vrrp`, also with `--permanent`"
       finding.fix.advice = [fix.advice, others].compactMap(\.self).joined(separator: ". ")
     }
-    finding.fix.commands = fix.commands.compactMap { command in
+    finding.fix.commands = fix.commands.map { command in
       let usesFile = command.contains(file.shellWord)
       if command == "systemctl status vipd", fix.host == nil { return "docker logs --tail 20 \(container)" }
       let plain = command.trimmingPrefix("sudo ")
