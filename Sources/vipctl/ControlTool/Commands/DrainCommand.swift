@@ -19,7 +19,7 @@ struct DrainCommand: AsyncParsableCommand {
       With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \
       none of them. Without that key, or if vipd cannot see some connections, --wait says so and does not drain the node.
 
-      Exit codes: 0 other nodes hold the addresses; 1 no other node took over, the new holder does not answer, \
+      Exit codes: 0 other nodes hold the addresses; 1 no other node took over, the new holder does not answer (unless `verify` has never succeeded), \
       connections were left or lost with --wait, or \
       the command failed.
       """)

@@ -32,7 +32,8 @@ struct HandoverRequest {
         return (confirmation, before)
       } catch ClientFailure.premature(_, let condition) where ContinuousClock.now < deadline {
         if condition != announcedCondition {
-          Terminal.writeToStandardError(printable("waiting until \(condition), for at most \(Self.maxWait.inWords)"))
+          Terminal.writeToStandardError(
+            printable("waiting until \(condition) (at most \(Self.maxWait.inWords) in all)"))
         }
         announcedCondition = condition
       } catch {

@@ -10,6 +10,8 @@ import Testing
 
 private let verify = "verify: {tcp: 80, failover: true}"
 private let closedPort = "tcp dport 80 drop"
+/// Port surveys do not see this rule, so no command refuses the node.
+private let closedVirtualPort = "ip daddr \(Cluster.address) tcp dport 80 drop"
 private let spoofingFilter = "ip saddr \(Cluster.address) drop"
 /// A fault that has reached only the holder is a reason to demote it.
 private let holderLast = ["n3", "n2", "n1"]
@@ -61,14 +63,14 @@ struct DemotionTests {
   @Test("A move or drain to a node that is then demoted fails, but that demotion does not fail a later move")
   func moveToUnreachableNode() async throws {
     try await Cluster.withReachableAddress(file()) { cluster in
-      try cluster["n3"].filterInput(closedPort)
+      try cluster["n3"].filterInput(closedVirtualPort)
       let move = try cluster.vipctl("move", "n3", on: "n1")
       #expect(move.status == .exited(1) && move.output.contains("n3"), "\(move.output)")
       try await cluster.holder(is: "n1")
       try await cluster.awaitStatus(on: "n1", saying: "n3: demoted", "reachable from n2")
       try cluster.command("move", "n2", on: "n1")
 
-      try cluster["n1"].filterInput(closedPort)
+      try cluster["n1"].filterInput(closedVirtualPort)
       let drain = try cluster.vipctl("drain", on: "n2")
       #expect(drain.status == .exited(1) && drain.output.contains("`vipctl resume` on n2"), "\(drain.output)")
     }
@@ -207,7 +209,7 @@ struct DemotionTests {
       try cluster.command("move", "n3", on: "n1")
       try await cluster.awaitStatus(on: "n1", saying: "reachable from n1 and n2")
       try cluster["n2"].perform("touch /run/slow")
-      try cluster["n2"].filterInput(closedPort)
+      try cluster["n2"].filterInput(closedVirtualPort)
       #expect(try cluster.vipctl("move", "n2", on: "n1").output.contains("the new holder does not answer"))
       try await cluster.expectOnlyDemotions(of: [])
       try cluster["n2"].perform("rm /run/slow")
