@@ -441,6 +441,13 @@ struct KeepalivedConversionTests {
   }
 
   @Test(
+    "Typographic quotes around a command are named, but not those in an argument",
+    arguments: [("“/etc/notify.sh master”", 1), ("‘pidof nginx’", 1), ("/bin/echo “master”", 0)])
+  func typographicQuotes(command: String, count: Int) {
+    #expect(errors(inCheck: command).count { $0.contains("typographic quote") } == count)
+  }
+
+  @Test(
     "A quoted or redundant operator is no error",
     arguments: ["pgrep 'nginx|haproxy'", #"pgrep \"nginx|haproxy\""#, "pidof nginx||exit 1"])
   func harmlessOperator(command: String) { #expect(errors(inCheck: command) == []) }
