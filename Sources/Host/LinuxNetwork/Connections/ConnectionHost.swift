@@ -17,6 +17,9 @@ import NetworkTypes
 
 /// This host's connection tracking, nftables tables, and routing rules, as one cluster uses them.
 public final class ConnectionHost {
+  /// How long to wait for the kernel to add a local route. A longer wait would endanger the renewal of the rules' lease.
+  private static let maxLocalRouteDelay = Duration.seconds(1)
+
   private let tracking: ConnectionTracking
   private let route: NetlinkSocket
   /// The sockets on which lists of connections travel between nodes.
@@ -281,10 +284,16 @@ extension ConnectionHost {
       kept[address] = nil
     }
     for family in preparedFamilies.union(writtenRules.keys) { try write(rules, keepingTable(family)) }
+    let routeDeadline = Instant.now() + Self.maxLocalRouteDelay
     for (address, interface) in rules.kept {
       let oldInterface = kept.updateValue(interface, forKey: address)
       let isNew = oldInterface != interface && !resumed.contains(address)
-      try keep(KeptAddress(address, on: interface), isNew: isNew, lease: rules.lease)
+      let isRoutePending = isNew && address.family == .ipv6 && !keptInKernel.contains(address)
+      let keptAddress = KeptAddress(address, on: interface)
+      try sendOrThrow(keptAddress.installation(lease: rules.lease))
+      // Errors are ignored, because these requests fail while the interface is down.
+      _ = route.exchange(keptAddress.pathToHolder(isNew: isNew, lease: rules.lease))
+      removeLocalRoute(of: keptAddress, waitingUntil: isRoutePending ? routeDeadline : .now())
     }
     resumed = []
   }
@@ -314,16 +323,14 @@ extension ConnectionHost {
     writtenRules[script.family] = rules
   }
 
-  private func keep(_ address: KeptAddress, isNew: Bool, lease: Duration) throws(HostNetworkFailure) {
-    try sendOrThrow(address.installation(lease: lease))
-    // Errors are ignored, because these requests fail while the interface is down.
-    _ = route.exchange(address.pathToHolder(isNew: isNew, lease: lease))
-    // The kernel adds the local route of an IPv6 address in the background. Until then, its removal fails with ESRCH.
-    let maxRetries = 50
+  /// Removes the route with which this host would still take new connections to a kept address.
+  ///
+  /// For a new IPv6 address, the kernel adds that route later, from a work queue that all network namespaces share
+  /// (`addrconf_dad_work` in net/ipv6/addrconf.c). Until then, the removal fails with ESRCH. A route that comes after
+  /// the deadline stays until the next renewal.
+  private func removeLocalRoute(of address: KeptAddress, waitingUntil deadline: Instant) {
     let backoffMicroseconds: useconds_t = 1000
-    var retriesLeft = isNew ? maxRetries : 0
-    while route.exchange([address.localRouteRemoval])[0].code == ESRCH, retriesLeft > 0 {
-      retriesLeft -= 1
+    while route.exchange([address.localRouteRemoval])[0].code == ESRCH, Instant.now() < deadline {
       usleep(backoffMicroseconds)
     }
   }
