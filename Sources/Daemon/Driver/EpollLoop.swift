@@ -30,6 +30,7 @@ final class EpollLoop: SerialExecutor, TaskExecutor {
     var isRoundScheduled = false
     /// The loop's thread; nil until the loop runs.
     var thread: pthread_t?
+    var isClosed = false
   }
 
   private enum Work {
@@ -80,11 +81,15 @@ extension EpollLoop {
   /// Makes ``run()`` return.
   func stop() { local.isStopped = true }
 
-  /// Stops permanently, and releases the handlers.
+  /// Stops permanently, and releases the handlers and all work. Work that never runs would retain the loop forever.
   func close() {
     stop()
     local.handlers = [:]
     local.deadlineHandler = nil
+    _ = shared.withLock { shared in
+      shared.isClosed = true
+      return exchange(&shared.work, with: [])
+    }
   }
 
   /// Calls `handler` whenever `descriptor` is readable.
@@ -163,6 +168,7 @@ extension EpollLoop {
 
   private func submit(_ work: Work) {
     let mustWake = shared.withLock { shared in
+      guard !shared.isClosed else { return false }
       shared.work.append(work)
       let wasScheduled = shared.isRoundScheduled
       shared.isRoundScheduled = true

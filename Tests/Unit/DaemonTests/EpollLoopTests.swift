@@ -29,6 +29,19 @@ import Testing
     }
   }
 
+  @Test("A closed loop releases the work that it will never run", arguments: [false, true])
+  func lateWork(arrivesAfterClose: Bool) throws {
+    weak var released: EpollLoop?
+    do {
+      let loop = try EpollLoop()
+      released = loop
+      if arrivesAfterClose { loop.close() }
+      loop.execute { loop.stop() }
+      if !arrivesAfterClose { loop.close() }
+    }
+    #expect(released == nil)
+  }
+
   @Test("A deadline that is moved fires once, and not before its new time")
   func deadline() async throws {
     try await withLoop { loop in
