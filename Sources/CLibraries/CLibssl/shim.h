@@ -6,6 +6,10 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
+// Keeps OpenSSL from freeing its state in exit(), while other threads may still use it. That has an effect only before
+// the library's first use, so each way into the library begins with this call.
+static inline void vipd_prepare_openssl(void) { OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL); }
+
 // Sets the Server Name Indication (RFC 6066 §3), and returns 1 if it did. Swift cannot call OpenSSL's macro.
 static inline int vipd_tls_set_server_name(SSL *session, const char *name) {
   return (int)SSL_set_tlsext_host_name(session, name);
@@ -16,6 +20,7 @@ static inline int vipd_tls_set_server_name(SSL *session, const char *name) {
 static inline _Bool vipd_hmac_sha256(const void *key, size_t key_size, const void *message, size_t size, unsigned char *code) {
   static _Thread_local EVP_MAC_CTX *context;
   if (context == NULL) {
+    vipd_prepare_openssl();
     OSSL_PARAM parameters[] = {OSSL_PARAM_construct_utf8_string("digest", "SHA256", 0), OSSL_PARAM_construct_end()};
     EVP_MAC *algorithm = EVP_MAC_fetch(NULL, "HMAC", NULL);
     context = algorithm == NULL ? NULL : EVP_MAC_CTX_new(algorithm);
@@ -28,6 +33,7 @@ static inline _Bool vipd_hmac_sha256(const void *key, size_t key_size, const voi
 // HKDF-SHA256 (RFC 5869). Writes `size` bytes, and returns whether it did.
 static inline _Bool vipd_hkdf_sha256(const void *key, size_t key_size, const char *salt, const void *info, size_t info_size,
                                      unsigned char *output, size_t size) {
+  vipd_prepare_openssl();
   OSSL_PARAM parameters[] = {
       OSSL_PARAM_construct_utf8_string("digest", "SHA256", 0),
       OSSL_PARAM_construct_octet_string("key", (void *)key, key_size),
@@ -46,7 +52,10 @@ static inline _Bool vipd_hkdf_sha256(const void *key, size_t key_size, const cha
 // The cipher AES-256-SIV; NULL if the host's crypto policy forbids it.
 static inline const EVP_CIPHER *vipd_aes_siv_cipher(void) {
   static _Thread_local EVP_CIPHER *cipher;
-  if (cipher == NULL) cipher = EVP_CIPHER_fetch(NULL, "AES-256-SIV", NULL);
+  if (cipher == NULL) {
+    vipd_prepare_openssl();
+    cipher = EVP_CIPHER_fetch(NULL, "AES-256-SIV", NULL);
+  }
   return cipher;
 }
 
@@ -57,9 +66,10 @@ static inline _Bool vipd_aes_siv(_Bool encrypts, const unsigned char *key, unsig
   unsigned char *tag = message + header_size;
   unsigned char *text = tag + 16;
   int written;
+  const EVP_CIPHER *cipher = vipd_aes_siv_cipher();
   EVP_CIPHER_CTX *context = EVP_CIPHER_CTX_new();
   _Bool is_done = context != NULL &&
-                  EVP_CipherInit_ex2(context, vipd_aes_siv_cipher(), key, NULL, encrypts, NULL) == 1 &&
+                  EVP_CipherInit_ex2(context, cipher, key, NULL, encrypts, NULL) == 1 &&
                   (encrypts || EVP_CIPHER_CTX_ctrl(context, EVP_CTRL_AEAD_SET_TAG, 16, tag) == 1) &&
                   EVP_CipherUpdate(context, NULL, &written, message, header_size) == 1 &&
                   EVP_CipherUpdate(context, text, &written, text, size - header_size - 16) == 1 &&

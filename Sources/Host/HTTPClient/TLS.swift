@@ -79,16 +79,13 @@ final class TLSSettings: @unchecked Sendable {
   }
 
   init(_ method: OpaquePointer?) throws(ConnectionFailure) {
-    Self.prepareLibrary
+    vipd_prepare_openssl()
     ERR_clear_error()
     guard let context = SSL_CTX_new(method) else { throw .tls() }
     self.context = context
   }
 
   deinit { SSL_CTX_free(context) }
-
-  /// Prevents OpenSSL from freeing memory at exit, while sessions on other threads may still use it.
-  private static let prepareLibrary: Void = { _ = OPENSSL_init_ssl(UInt64(OPENSSL_INIT_NO_ATEXIT), nil) }()
 }
 
 /// A TLS session in a channel's pipeline. To later handlers, the channel becomes active at the end of the handshake.

@@ -76,7 +76,9 @@ struct BootedHost: Sendable {
       let host = BootedHost(node: node, leader: leader, nspawn: nspawn.processIdentifier)
       return try host.run("systemctl", "is-active", "multi-user.target").output.hasPrefix("active")
     }
-    return BootedHost(node: node, leader: try #require(leader), nspawn: nspawn.processIdentifier)
+    let host = BootedHost(node: node, leader: try #require(leader), nspawn: nspawn.processIdentifier)
+    node.addLogCommand("nsenter --target \(host.leader) --mount --pid journalctl --unit 'vipd*' --output cat")
+    return host
   }
 
   /// Runs a program in the host and waits until it ends.

@@ -48,6 +48,7 @@ struct BootedHostsTests {
       let pid = try hosts[0].unit("MainPID")
       // These files belong to root only if the process cannot dump core. proc(5)
       #expect(try hosts[0].must("stat", "--format", "%U", "/proc/\(pid)/mem") == "root\n")
+      CrashLog.expect("SIGILL")
       try hosts[0].must("kill", "-ILL", pid)
       try await eventually("systemd has restarted vipd") { try hosts[0].unit("NRestarts") == "1" }
       try hosts[0].must("journalctl", "--sync")
@@ -533,6 +534,7 @@ struct BootedHostsTests {
   private func hang(_ host: BootedHost) async throws {
     let pid = try host.unit("MainPID")
     try host.must("kill", "-STOP", pid)
+    CrashLog.expect("SIGABRT")
     try await eventually(within: .seconds(40), "the watchdog kills vipd, and systemd restarts it") {
       try host.unit("MainPID") != pid && host.unit("ActiveState") == "active"
     }

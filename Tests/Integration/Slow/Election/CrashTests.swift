@@ -14,6 +14,7 @@ import TextOutput
 struct CrashTests {
   @Test("A helper and the daemon log their version and a backtrace, and no thread of vipd's blocks a trap")
   func backtrace() async throws {
+    CrashLog.expect("SIGSEGV", "SIGILL")
     try await Cluster.with(ClusterFile(trackers: ["web": "tcp: 80"]), on: .lan(nodes: 1)) { cluster in
       try await cluster.allNodesAreHealthy()
       try cluster.n1.signal(SIGSEGV, to: "vipd-checks")
@@ -44,6 +45,7 @@ struct CrashTests {
 
   @Test("The standby sends an alert about a crash loop of the first node, and the address stays")
   func crashLoop() async throws {
+    CrashLog.expect("SIGILL")
     let alerts = "alerts: [{http: {url: 'http://10.0.10.250:81/', body: '${status}'}}]"
     try await Cluster.with(text: ClusterFile().text(for: .lan(nodes: 2)) + alerts, on: .lan(nodes: 2)) { cluster in
       let receiver = try AlertReceiver(on: cluster["client"])
@@ -57,6 +59,42 @@ struct CrashTests {
         return receiver.messages.contains { $0.contains(/WARNING: vipd keeps restarting on n1.*Reported by n2/) }
       }
       #expect(try cluster.router(on: "n2").transitions == transitions)
+    }
+  }
+
+  @Test("A crash that a test has not declared fails that test, even if the host has died since")
+  func undeclaredCrash() async throws {
+    try await withKnownIssue {
+      try await RunsClusters.failingOnCrashes {
+        try await Cluster.with(ClusterFile(), on: .lan(nodes: 1)) { cluster in
+          try await cluster.holder(is: "n1")
+          try cluster.daemon("n1").send(SIGBUS)
+          try await cluster.daemon("n1").wait()
+          try cluster.testbed.killHost(cluster.n1)
+        }
+      }
+    } matching: { issue in
+      issue.comments.contains { $0.rawValue.contains("crashed with SIGBUS") }
+    }
+  }
+
+  @Test("Other threads can use OpenSSL while vipd exits", .needs(.strace))
+  func slowExit() async throws {
+    try await Cluster.with(ClusterFile().keepingConnections, on: .lan(nodes: 2), daemons: false) { cluster in
+      let strace = "strace -o /dev/null -e inject=exit_group:delay_enter=2s"
+      let script = try cluster["n2"].script("exec \(strace) \(Programs.beside("vipd").shellWord) \"$@\"")
+      try cluster.n1.startEchoService()
+      try cluster.start("n1")
+      let standby = try cluster.start("n2", executable: script)
+      try await cluster.holder(is: "n1")
+      try cluster["n2"].perform("pkill --oldest --exact vipd")
+      // The holder tells the standby about each new connection, in an encrypted list.
+      var connections: [EchoConnection] = []
+      try await cluster.wait(until: "the standby has exited") {
+        connections += try cluster["client"].converse(with: Cluster.address)
+        return !standby.isRunning
+      }
+      #expect(standby.exitStatus == .exited(0) && !standby.log.contains("crashed"))
     }
   }
 

@@ -67,6 +67,7 @@ public final class Testbed: Sendable {
 
   /// Kills all processes and removes everything. May be called again.
   public func close() {
+    for node in nodes { node.scanServiceLogs() }
     for node in [client] + nodes + [wire] { node.powerOff() }
     Files.remove(client.directory.path)
   }

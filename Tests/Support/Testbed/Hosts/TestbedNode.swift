@@ -12,6 +12,7 @@ public final class TestbedNode: Sendable {
 
   public let directory: TestbedDirectory
   let index: Int
+  private let crashLog = CrashLog.current
   private let state = Mutex(State())
 
   private struct State {
@@ -23,6 +24,8 @@ public final class TestbedNode: Sendable {
     var generation = 0
     /// The programs that `spawn` has started, including those that have ended.
     var processes: [NodeProcess] = []
+    /// Shell commands that print the logs of programs that a service manager has started.
+    var logCommands: Set<String> = []
     /// Called before the processes are killed, and afterwards.
     var ends: (before: [@Sendable () -> Void], after: [@Sendable () -> Void]) = ([], [])
   }
@@ -113,6 +116,15 @@ public final class TestbedNode: Sendable {
     state.withLock { $0.ends.after.append(remove) }
   }
 
+  /// Registers a shell command that prints more logs for the ``CrashLog``. It runs when the test bed is closed.
+  public func addLogCommand(_ command: String) { state.withLock { _ = $0.logCommands.insert(command) } }
+
+  func scanServiceLogs() {
+    for command in state.withLock({ $0.logCommands }) {
+      if let result = try? run("sh", ["-c", command]) { crashLog?.scan(result.output, of: name) }
+    }
+  }
+
   /// Kills all processes and removes the namespaces. May be called again.
   ///
   /// - Parameter leavesNetwork: whether the network namespace stays, disconnected, until the test bed is closed. While the kernel
@@ -130,6 +142,7 @@ public final class TestbedNode: Sendable {
     // The kernel ends the first process only after all others have been waited for.
     for process in last.processes { process.waitBlocking() }
     last.namespaces?.first.waitBlocking()
+    for process in last.processes { crashLog?.scan(process.log, of: name) }
     for remove in last.ends.after { remove() }
   }
 }

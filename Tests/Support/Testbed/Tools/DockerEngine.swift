@@ -29,6 +29,7 @@ public final class DockerEngine: Sendable {
   /// Starts dockerd, for the first time or after it has died.
   public static func start(on node: TestbedNode) async throws -> DockerEngine {
     let command = try command(on: node)
+    node.addLogCommand("cat /run/docker-data/containers/*/*-json.log")
     let engine = DockerEngine(on: node, try node.spawn(command[0], Array(command.dropFirst())))
     try await eventually(within: patience, "dockerd answers on \(node.name)") {
       guard engine.process.isRunning else {
