@@ -50,11 +50,12 @@ struct InitTests {
     let arguments = command.split { $0.isWhitespace || $0 == "\\" }.dropFirst(2).map(String.init)
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       let result = try initialize(arguments, on: testbed["n1"])
-      #expect(result.status.isSuccess && !result.output.contains("TCP port 9112"), "\(result)")
+      #expect(result.status.isSuccess, "\(result)")
       let text = try testbed["n1"].shell("cat /run/new/vipd.yaml")
       #expect(text.contains(/next two lines.*filter source addresses.*\n.*\n +connections: keep.*\n +interval:/))
       let written = Configuration.ClusterFile.parse(text: text, fileName: "f")
       #expect(written.diagnostics.isEmpty)
+      #expect(try written.get().control.listen?.description == "127.0.0.1:9112", "monitoring stays local")
       #expect(try written.get() == Configuration.ClusterFile.parse(text: expected, fileName: "f").get())
     }
   }
