@@ -219,11 +219,21 @@ struct NetworkTests {
 
       // vipd is killed, and the flood hides that the kernel still has the address.
       for node in ["edge2", "edge3"] { try cluster.testbed.restoreLink(of: cluster[node], interface: "eth0") }
-      try await Task.sleep(for: .seconds(2))
+      // At the default interval, the lease would end before any takeover.
+      let fastText = Self.twoText.replacing("vrid: 51,", with: "vrid: 51, interval: 300ms,")
+      // A few claims to an address that edge3 holds make it pause its reception. For other addresses, it takes more
+      // than a slow machine can read.
+      let thirdRouter = "  - {name: third, vrid: 53, addresses: [203.0.113.11/28], nodes: [edge3, edge2]}\n"
+      try cluster.write(text: fastText + thirdRouter)
+      for node in ["edge3", "edge2"] { try cluster.command("reload", on: node) }
+      try await cluster.holder(of: "third", is: "edge3")
+      try await cluster.holder(of: "public", is: "edge2")
       let watch = try HolderWatch(cluster.testbed)
       let begin = Instant.now()
-      let last = try Flood(from: cluster.testbed.client, Self.forgeries())
-      try await Task.sleep(for: .milliseconds(500))
+      let last = try Flood(from: cluster.testbed.client, [Self.forgedClaim(to: "203.0.113.11")])
+      try await cluster.wait(until: "the flood has reached edge3") {
+        try cluster.status("edge3").health.problems.contains { $0.text.contains("02:00:00:00:66:06") }
+      }
       try cluster.daemon("edge2").send(SIGKILL)
       try await cluster.wait(until: "edge3 has the address") {
         cluster.testbed.holders(of: "203.0.113.9").map(\.name) == ["edge3"]
@@ -234,11 +244,14 @@ struct NetworkTests {
     }
   }
 
+  private static func forgedClaim(to claimed: String) throws -> [UInt8] {
+    let hardware = try #require(MACAddress(bytes: [2, 0, 0, 0, 0x66, 6]))
+    let address = try #require(IPv4Address(claimed))
+    return GratuitousARP(address: address, hardwareAddress: hardware).frame
+  }
+
   /// Claims to the address, and advertisements and hellos in the name of each node.
   private static func forgeries() throws -> [[UInt8]] {
-    let hardware = try #require(MACAddress(bytes: [2, 0, 0, 0, 0x66, 6]))
-    let address = try #require(IPv4Address("203.0.113.9"))
-    let claim = GratuitousARP(address: address, hardwareAddress: hardware).frame
     let nodes = (1...3).map { "10.20.0.\($0)" }
     let hellos = try nodes.flatMap { sender in
       try nodes.filter { $0 != sender }.map { receiver in
@@ -253,7 +266,7 @@ struct NetworkTests {
       frame.priority = 254
       return frame.bytes(to: MACAddress.broadcast.bytes)
     }
-    return [claim] + hellos + advertisements
+    return try [forgedClaim(to: "203.0.113.9")] + hellos + advertisements
   }
 
   // MARK: Tools
