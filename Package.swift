@@ -281,7 +281,7 @@ let firstTier: [Target] = [
     "DaemonTests",
     [
       "Daemon", "Failover", "Peers", "CLinux", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "ControlAPI",
-      "ConfigurationFiles", "Status", "HealthChecks", logging,
+      "ConfigurationFiles", "Status", "HealthChecks", "HookScheduling", logging,
     ]
       + support + nio,
     exclude: ["example-key"]),

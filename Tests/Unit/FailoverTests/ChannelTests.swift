@@ -223,6 +223,24 @@ struct ChannelTests {
     }
   }
 
+  @Test("The reply to a replayed hello has no status")
+  func replyToReplay() throws {
+    var harness = Harness.pair()
+    let request = try #require(harness.sent.first { $0.host == 0 }).envelope.bytes
+    for host in 0...1 { harness.hosts[host].node = nil }
+    harness.start(Harness.file(of: 2))
+    let status = [UInt8](repeating: 1, count: 500)
+    harness.tell(2, .status(status))
+    let sentBefore = harness.sent.count
+    harness.deliver(ReceivedEnvelope(request, from: .udp, interfaceIndex: Harness.inner), to: 2)
+    let replySizes = harness.sent[sentBefore...].map(\.envelope.bytes.count)
+    #expect(try #require(replySizes.max()) < status.count)
+
+    harness.start(Harness.file(of: 1))
+    harness.run(for: .seconds(2))
+    #expect(harness.member(of: 3)?.status.encoded == status, "the real node gets it")
+  }
+
   @Test("A node that has started again believes nothing of a recorded conversation")
   func replayAfterRestart() {
     var harness = Harness.pair()

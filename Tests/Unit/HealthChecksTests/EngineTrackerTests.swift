@@ -304,6 +304,9 @@ struct EngineTrackerTests {
     let report = try await firstReport(.docker(check))
     #expect(report.detail == detail && report.isUp == detail.contains("runs here"))
     #expect(server.requests.allSatisfy { $0.target.contains(#/^/(_ping|containers|events)/#) })
+    #expect(server.requests.allSatisfy { $0.method == "GET" })
+    let listings = server.requests.map(\.target).filter { $0.hasPrefix("/containers/json") }
+    #expect(listings.allSatisfy { $0.contains("web.1") }, "another container's huge label must not be in the response")
     try await server.close()
     #expect(try await firstReport(.docker(check)).isUp == false)
   }
