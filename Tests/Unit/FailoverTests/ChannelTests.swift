@@ -273,6 +273,13 @@ struct ChannelTests {
       try #require(harness.believes(1, 0))
     }
     #expect(passed < 3500)
+
+    // The filter reopens each second, so the member could have got through by luck. Check it while it drops the copies.
+    for _ in 0..<200 { harness.deliver(copies[0], to: 1) }
+    let filter = try #require(harness.hosts[1].filter)
+    let newest = try #require(harness.sent.last { $0.host == 0 }).envelope.bytes
+    #expect(!filter.passes(copies[0]))
+    #expect(filter.passes(ReceivedEnvelope(newest, from: .udp, interfaceIndex: Harness.inner)))
   }
 
   @Test("A flood that always copies the newest frame is dropped too, and does not affect UDP")

@@ -23,9 +23,11 @@ struct ChosenPathTests {
     }
   }
 
-  @Test("The root helper does not open a FIFO that a user's script names as its interpreter")
-  func interpreterIsFIFO() async throws {
-    let file = ClusterFile(trackers: ["check": "script: [/run/check], user: daemon, interval: 100ms"])
+  @Test(
+    "The root helper does not open a FIFO that is a user's script, or its interpreter",
+    arguments: ["/run/fifo", "/run/check"])
+  func interpreterIsFIFO(script: String) async throws {
+    let file = ClusterFile(trackers: ["check": "script: [\(script)], user: daemon, interval: 100ms"])
     try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
       let node = cluster["n1"]
       try node.install("#!/run/fifo\n", as: "check")

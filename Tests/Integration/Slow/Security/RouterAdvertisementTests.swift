@@ -16,10 +16,11 @@ struct RouterAdvertisementTests {
     ]
   }
 
+  /// The address is not a /128, because vipd would not look for the network of one.
   private static let file = """
     cluster: edge
     nodes: [{name: n1, address: "fd20::1"}, {name: n2, address: "fd20::2"}]
-    virtual_routers: [{name: ingress, vrid: 12, addresses: ["2001:db8::39/128"]}]
+    virtual_routers: [{name: ingress, vrid: 12, addresses: ["2001:db8::39/64"]}]
 
     """
 
