@@ -1,3 +1,4 @@
+import SimulatedScenarios
 import TestTraits
 import Testing
 
@@ -8,13 +9,11 @@ struct ExplorationTests {
   @Test("A random scenario violates no invariant", arguments: 1...120 as ClosedRange<UInt64>)
   func exploration(seed: UInt64) async throws { try await ShippedProgram.explore.expectSuccess("\(seed)") }
 
-  @Test("A sweep reports each checker's share of the time, and no exemption turns the main checkers off")
-  func activity() async throws {
+  @Test("Every checker gives verdicts in a sweep, so no exemption turns one off")
+  func verdicts() async throws {
     let output = try await ShippedProgram.explore.expectSuccess("121-152")
-    let shares = output.matches(of: /Checker was active for ([\d.]+)%/).compactMap { Double($0.1) }
-    #expect(shares.count == 11, "\(output)")
-    // The checkers of demotions and of blocked VRRP need long faults, which few seeds have.
-    #expect(shares.count { $0 > 15 } >= 9, "\(output)")
+    let judging = output.matches(of: /(\w+) gave [1-9]\d* verdicts/).map { String($0.1) }
+    #expect(judging == CheckedSimulation.standardCheckers.map(\.name), "\(output)")
   }
 
   @Test("A seed that once failed violates no invariant", arguments: regressions)

@@ -10,8 +10,13 @@ public protocol Checker: Sendable {
   /// - Returns: a message for each violation.
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String]
 
-  /// Whether the checker's main rule applies now, to at least one node or virtual router.
-  func isActive(_ model: ClusterModel) -> Bool
+  /// How often the checker has applied its main rule, with either result. A run without violations proves nothing if
+  /// this is 0.
+  var verdicts: Int { get }
+}
+
+extension Checker {
+  public var name: String { "\(Self.self)" }
 }
 
 /// A virtual router on one node, which most checkers use as a key.
@@ -37,9 +42,8 @@ public struct CheckedSimulation: Sendable {
   public private(set) var transcript: Transcript
   /// Which nodes held each virtual router's addresses, and when.
   public private(set) var history: HoldingHistory
-  public private(set) var activity: CheckerActivity
+  public private(set) var checkers: [any Checker]
   private var simulation: Simulation
-  private var checkers: [any Checker]
 
   /// - Parameters:
   ///   - random: decides what happens to packets in the network.
@@ -53,7 +57,6 @@ public struct CheckedSimulation: Sendable {
     model = ClusterModel(cluster)
     transcript = Transcript(of: cluster, detail: detail)
     history = HoldingHistory(model.vrids)
-    activity = CheckerActivity(activeSamples: checkers.map { _ in 0 })
     self.checkers = checkers
   }
 
@@ -87,13 +90,12 @@ public struct CheckedSimulation: Sendable {
   mutating func report(_ violation: Violation) { violations.append(violation) }
 
   private mutating func observe(_ step: Step) {
-    activity.sample(checkers, model, before: step)
     model.take(step)
     transcript.record(step)
     history.record(step, model)
     for index in checkers.indices {
       for words in checkers[index].observe(step, model) {
-        violations.append(Violation(time: step.time, rule: "\(type(of: checkers[index]))", words: words))
+        violations.append(Violation(time: step.time, rule: checkers[index].name, words: words))
       }
     }
   }

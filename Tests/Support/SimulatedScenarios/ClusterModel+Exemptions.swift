@@ -3,7 +3,7 @@
 // - The cluster is *quiet* once the network works and no fault is still in progress; see `quietSince`.
 // - It is *settled* once it has been quiet for long enough to finish any election; see `settlingTime`.
 //
-// An exemption that never ends would turn checkers off unnoticed, so `CheckerActivity` measures how long each applies.
+// An exemption that never ends would turn checkers off unnoticed, so each checker counts its verdicts.
 
 import NetworkTypes
 import VRRP

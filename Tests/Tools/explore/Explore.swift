@@ -18,11 +18,13 @@ import Simulator
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
       fail("usage: explore [[digest] FIRST-LAST | base SEED | twice SEED | FILE.txt], for example: explore 1-20000")
     }
-    let (failures, activity) = explore(range)
+    let (failures, verdicts) = explore(range)
     for failure in failures.prefix(reportLimit) { print(report(failure)) }
     let rest = failures.dropFirst(reportLimit)
     if !rest.isEmpty { print("… and \(rest.count) more: \(rest.map { "\($0.seed)" }.joined(separator: ", "))") }
-    for (checker, percent) in activity.percentages { print("\(checker) was active for \(percent)% of the time") }
+    for (checker, count) in zip(CheckedSimulation.standardCheckers, verdicts) {
+      print("\(checker.name) gave \(count) verdicts")
+    }
     let rules = Dictionary(grouping: failures, by: \.rule).mapValues(\.count).sorted { $0.key < $1.key }
     let list = rules.map { "\($0.key) \($0.value)" }.joined(separator: ", ")
     print("\(range.count) seeds, \(failures.count) violated an invariant" + (list.isEmpty ? "" : ": \(list)"))
@@ -78,7 +80,9 @@ private struct Failure: Sendable {
 
 /// Uses a process for each core, not a thread: without threads, `run` can build with reference counts that are not
 /// atomic.
-private func explore(_ range: ClosedRange<UInt64>) -> (failures: [Failure], activity: CheckerActivity) {
+///
+/// - Returns: the failures, and the number of verdicts of each standard checker, in their order.
+private func explore(_ range: ClosedRange<UInt64>) -> (failures: [Failure], verdicts: [Int]) {
   var ends: [CInt] = [0, 0]
   guard pipe(&ends) == 0, let results = fdopen(ends[0], "r") else { fail("pipe: \(String(cString: strerror(errno)))") }
   let cores = max(1, sysconf(Int32(_SC_NPROCESSORS_ONLN)))
@@ -86,19 +90,19 @@ private func explore(_ range: ClosedRange<UInt64>) -> (failures: [Failure], acti
     close(ends[0])
     for seed in stride(from: range.lowerBound + UInt64(core), through: range.upperBound, by: cores) {
       let run = ScenarioGenerator.scenario(seed: seed).run(detail: .nothing).examination
-      let counts = ([run.activity.samples] + run.activity.activeSamples).map(\.description).joined(separator: ",")
+      let counts = run.checkers.map(\.verdicts.description).joined(separator: ",")
       write("\(seed) \(counts) \(run.violations.first?.rule ?? "")\n", to: ends[1])
     }
     exit(0)
   }
   close(ends[1])
   var failures: [Failure] = []
-  var activity = CheckerActivity()
+  var verdicts = CheckedSimulation.standardCheckers.map { _ in 0 }
   var finished = 0
   while let words = readLine(from: results)?.split(separator: " ", maxSplits: 2) {
     finished += 1
     let counts = words[1].split(separator: ",").compactMap { Int($0) }
-    activity.add(CheckerActivity(samples: counts[0], activeSamples: Array(counts.dropFirst())))
+    verdicts = zip(verdicts, counts).map(+)
     if words.count == 3, let seed = UInt64(words[0]) {
       failures.append(Failure(seed: seed, rule: String(words[2])))
       show("")
@@ -108,7 +112,7 @@ private func explore(_ range: ClosedRange<UInt64>) -> (failures: [Failure], acti
   }
   show("")
   guard finished == range.count else { fail("only \(finished) of \(range.count) seeds ran: a simulation crashed") }
-  return (failures.sorted { $0.seed < $1.seed }, activity)
+  return (failures.sorted { $0.seed < $1.seed }, verdicts)
 }
 
 private func report(_ failure: Failure) -> String {

@@ -7,10 +7,10 @@ import VRRP
 /// announces addresses only after installing them. If vipd is frozen, was killed, or has stopped without a successor,
 /// the addresses may stay until their lease expires.
 struct AddressChecker: Checker {
+  /// One for each comparison of a node's addresses with its role.
+  private(set) var verdicts = 0
   /// The installed addresses, updated with each trace event of a step.
   private var installed: [Place: Set<IPAddress>] = [:]
-
-  func isActive(_ model: ClusterModel) -> Bool { !model.nodes.allSatisfy(model.isAbsent) }
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     guard step.trace.contains(where: \.concernsAddresses) else { return [] }
@@ -46,7 +46,7 @@ struct AddressChecker: Checker {
     return nil
   }
 
-  private func differences(_ model: ClusterModel) -> [String] {
+  private mutating func differences(_ model: ClusterModel) -> [String] {
     var violations: [String] = []
     for node in model.nodes {
       for vrid in model.vrids {
@@ -57,12 +57,14 @@ struct AddressChecker: Checker {
         if isActive && !node.isRunning && !node.isStopping {
           violations.append("\(node.name) is not running, but is Active for VRID \(vrid)")
         }
+        if model.isAbsent(node) { continue }
+        verdicts += 1
         // Ignore addresses that a killed vipd left behind and that are no longer configured. They expire with their
         // lease.
         if node.abandoned.contains(vrid) { installed.formIntersection(configuration?.addresses ?? []) }
         // If an admin has added addresses manually, vipd need not have installed them all itself.
         let isRight = node.hasManualAddresses ? installed.isSubset(of: due) : installed == due
-        if !isRight, !model.isAbsent(node) {
+        if !isRight {
           violations.append(
             "\(node.name), VRID \(vrid), \(isActive ? "Active" : "not Active"): holds \(text(installed)), not \(text(due))"
           )

@@ -5,12 +5,12 @@ import VRRP
 /// Checks that advertisements are sent on time, match the sender's configuration and health checks, and are accepted by
 /// their receivers.
 struct AdvertisementChecker: Checker {
+  /// One for each advertisement whose timing was checked.
+  private(set) var verdicts = 0
   /// When an Active Router last advertised.
   private var last: [Place: Instant] = [:]
   /// The nodes that prepared a handover before this step.
   private var werePreparing: [String] = []
-
-  func isActive(_ model: ClusterModel) -> Bool { model.quietSince != nil }
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     let missedAdvertisements = missedAdvertisements(step, model)
@@ -30,8 +30,10 @@ struct AdvertisementChecker: Checker {
       }
       guard let before = last.updateValue(step.time, forKey: place), let quiet = model.quietSince, quiet <= before,
         let node = model[place.node], let active = node.active[place.vrid], active <= before,
-        let interval = node.configuration(of: place.vrid)?.interval.duration, step.time > before + interval
+        let interval = node.configuration(of: place.vrid)?.interval.duration
       else { continue }
+      verdicts += 1
+      guard step.time > before + interval else { continue }
       violations.append("\(place.node), VRID \(place.vrid): did not advertise for \(step.time - before)")
     }
     return violations

@@ -12,20 +12,20 @@ import VRRP
 /// The check is skipped in some cases in which a node is cut off from the VRRP network, or is missing from a peer's
 /// configuration, because the model cannot predict the holder there.
 struct AgreementChecker: Checker {
+  /// One for each check of a virtual router's Active nodes.
+  private(set) var verdicts = 0
   /// The last disturbance after which the settled cluster was checked.
   private var checkedDisturbanceAt: Instant?
 
-  func isActive(_ model: ClusterModel) -> Bool { model.isSettled }
-
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
-    guard isActive(model) else { return [] }
+    guard model.isSettled else { return [] }
     // Without a new disturbance, only a transition can change the result.
     guard checkedDisturbanceAt != model.lastDisturbance || step.trace.contains(where: \.isTransition) else { return [] }
     checkedDisturbanceAt = model.lastDisturbance
     return model.vrids.flatMap { violations(about: $0, model) }
   }
 
-  private func violations(about vrid: VRID, _ model: ClusterModel) -> [String] {
+  private mutating func violations(about vrid: VRID, _ model: ClusterModel) -> [String] {
     let electorates = model.electorates(vrid)
     let active = model.active(vrid)
     let valid = model.validHolders(vrid)
@@ -51,6 +51,7 @@ struct AgreementChecker: Checker {
     if active.count == 1 || isHeldWithoutVRRP, model.nodes.contains(where: { model.isIsolated($0, vrid) }) {
       return []
     }
+    verdicts += 1
     if electorates.isEmpty {
       return active.isEmpty ? [] : ["VRID \(vrid): no node can hold the addresses, but \(active) are Active"]
     }

@@ -6,10 +6,10 @@ import VRRP
 /// as they reach each other on the network of the addresses. An unhealthy holder must still hand over to a healthy
 /// node.
 struct BlockedVRRPChecker: Checker {
+  /// One for each check of a virtual router's Active nodes.
+  private(set) var verdicts = 0
   /// The last disturbance after which each virtual router was checked.
   private var checkedDisturbanceAt: [VRID: Instant] = [:]
-
-  func isActive(_ model: ClusterModel) -> Bool { isBlocked(model) && model.vrids.contains { isJudgeable($0, model) } }
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     guard isBlocked(model) else { return [] }
@@ -26,7 +26,7 @@ struct BlockedVRRPChecker: Checker {
     model.isSettledDirectly(vrid) && !model.hasOutcast(vrid)
   }
 
-  private func violation(about vrid: VRID, _ model: ClusterModel) -> String? {
+  private mutating func violation(about vrid: VRID, _ model: ClusterModel) -> String? {
     let participants = model.nodes.filter { model.effectivePriority($0, vrid) != nil }
     if participants.contains(where: { node in
       model.isIsolated(node, vrid)
@@ -49,6 +49,7 @@ struct BlockedVRRPChecker: Checker {
     if participants.contains(where: { model.effectivePriority($0, vrid) == 255 && !model.isNamedByAll($0, vrid) }) {
       return nil
     }
+    verdicts += 1
     let valid = model.validHolders(vrid)
     return active.count == 1 && valid.contains(active[0])
       ? nil : "VRID \(vrid): \(active) are Active instead of one of \(valid)"

@@ -9,25 +9,31 @@ struct DemotionChecker: Checker {
   /// Ten minutes, and a margin for a demotion that begins just after the last repair.
   static let timeLimit = Duration.seconds(630)
 
+  /// One for each node that was demoted, and is repaired when the time limit ends.
+  private(set) var verdicts = 0
   private var demoted: Set<Place> = []
+  /// The demotions that have no verdict yet, including those that have ended.
+  private var unjudged: Set<Place> = []
   /// The nodes whose port is closed.
   private var closedNodes: Set<String> = []
   private var lastIncident = Instant(sinceBoot: .zero)
 
-  func isActive(_ model: ClusterModel) -> Bool { model.time >= lastIncident + Self.timeLimit && model.carriesVRRP }
-
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     for event in step.trace { record(event, at: step.time) }
-    guard isActive(model) else { return [] }
-    let overdue = demoted.filter { isRepaired($0, model) }
-    demoted.subtract(overdue)
+    guard model.time >= lastIncident + Self.timeLimit, model.carriesVRRP else { return [] }
+    let repaired = unjudged.filter { isRepaired($0, model) }
+    unjudged.subtract(repaired)
+    verdicts += repaired.count
+    let overdue = repaired.intersection(demoted)
     return overdue.map { "\($0.node), VRID \($0.vrid): still demoted long after its repair" }.sorted()
   }
 
   private mutating func record(_ event: TraceEvent, at time: Instant) {
     if case .incident = event { lastIncident = time }
     switch event {
-    case .noticed(let node, .demoted(let vrid, true)): demoted.insert(Place(node: node, vrid: vrid))
+    case .noticed(let node, .demoted(let vrid, true)):
+      demoted.insert(Place(node: node, vrid: vrid))
+      unjudged.insert(Place(node: node, vrid: vrid))
     case .noticed(let node, .demoted(let vrid, false)): demoted.remove(Place(node: node, vrid: vrid))
     // A boot or a resume ends all demotions of a node.
     case .incident(.crash(let node)), .noticed(let node, .drained(isForced: nil)):

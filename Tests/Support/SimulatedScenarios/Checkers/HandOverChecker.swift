@@ -5,6 +5,8 @@ import VRRP
 /// The duration of a failover: if the holder of a settled cluster dies, leaves, or becomes unhealthy, the next Active
 /// Router takes over within the protocol's time plus the network's latency.
 struct HandOverChecker: Checker {
+  /// One for each expected takeover that has happened, or is overdue.
+  private(set) var verdicts = 0
   /// The Active Router of each virtual router when the cluster was last settled.
   private var settled: [VRID: String] = [:]
   private var expectedTakeovers: [VRID: ExpectedTakeover] = [:]
@@ -23,12 +25,14 @@ struct HandOverChecker: Checker {
     case word
   }
 
-  func isActive(_ model: ClusterModel) -> Bool { !settled.isEmpty || !expectedTakeovers.isEmpty }
-
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     let violations = overdue(step.time)
+    verdicts += violations.count
     for case .transition(let node, let vrid, let transition) in step.trace where transition.to == .active {
-      if expectedTakeovers[vrid]?.candidates.contains(node) == true { expectedTakeovers[vrid] = nil }
+      if expectedTakeovers[vrid]?.candidates.contains(node) == true {
+        expectedTakeovers[vrid] = nil
+        verdicts += 1
+      }
       // Track the holder even in a settled cluster, because a node that failed repeatedly may preempt it much later.
       if settled[vrid] != nil { settled[vrid] = node }
     }

@@ -8,6 +8,8 @@ import VRRP
 /// itself and later yielded, the holder must announce again. That is required only if the holder can know about it, so
 /// not if the other node died unnoticed or its priority 0 advertisement was lost.
 struct NeighborChecker: Checker {
+  /// One for each check of a client's entries for a virtual router.
+  private(set) var verdicts = 0
   /// The announcements to each client, by address.
   private var clients: [String: [IPAddress: AnnouncementLog]] = [:]
   /// When each node last became Active.
@@ -40,7 +42,7 @@ struct NeighborChecker: Checker {
   /// Time for the repeated announcements after a conflict, including their arrival.
   private static let announcingTime: Duration = .milliseconds(250)
 
-  func isActive(_ model: ClusterModel) -> Bool {
+  private func isActive(_ model: ClusterModel) -> Bool {
     guard let quiet = model.quietSince else { return false }
     return model.time >= quiet + model.settlingTime + Self.announcingTime
   }
@@ -85,10 +87,11 @@ struct NeighborChecker: Checker {
     }
   }
 
-  private func violations(about vrid: VRID, _ model: ClusterModel) -> [String] {
+  private mutating func violations(about vrid: VRID, _ model: ClusterModel) -> [String] {
     let active = model.active(vrid)
     guard active.count == 1, let holder = model[active[0]], let configuration = holder.configuration(of: vrid)
     else { return [] }
+    verdicts += model.clients.count
     return configuration.addresses.map(\.address.ip).flatMap { address in
       model.clients.compactMap { client in
         let log = clients[client]?[address] ?? AnnouncementLog()

@@ -6,6 +6,8 @@ import VRRP
 /// some node can serve them. Faults that a holder cannot detect are ignored, such as being separated from the clients
 /// while its link is up.
 struct NetworkChecker: Checker {
+  /// One for each check of a virtual router's holders after a network fault.
+  private(set) var verdicts = 0
   private var faults: [VRID: Fault] = [:]
   /// Nodes that have exchanged hellos with all others.
   private var discoveredNodes: Set<String> = []
@@ -13,10 +15,6 @@ struct NetworkChecker: Checker {
   private struct Fault {
     var words: String
     var end: Instant
-  }
-
-  func isActive(_ model: ClusterModel) -> Bool {
-    model.lastNetworkFault != nil && model.vrids.contains { isJudgeable($0, model) }
   }
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
@@ -35,9 +33,15 @@ struct NetworkChecker: Checker {
   }
 
   private mutating func examine(_ vrid: VRID, _ model: ClusterModel) {
-    guard isJudgeable(vrid, model), let network = model.network(of: vrid), !isAmbiguous(vrid, network, model),
-      let (words, patience) = fault(of: vrid, on: network, model)
-    else { return faults[vrid] = nil }
+    guard isJudgeable(vrid, model), let network = model.network(of: vrid), !isAmbiguous(vrid, network, model) else {
+      faults[vrid] = nil
+      return
+    }
+    verdicts += 1
+    guard let (words, patience) = fault(of: vrid, on: network, model) else {
+      faults[vrid] = nil
+      return
+    }
     if faults[vrid]?.words != words { faults[vrid] = Fault(words: words, end: model.time + patience) }
   }
 

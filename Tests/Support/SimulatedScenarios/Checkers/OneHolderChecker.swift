@@ -15,6 +15,8 @@ import VRRP
 /// remains from such a period is exempt until it ends; ``AgreementChecker`` checks that it does. An address owner that
 /// is missing from a peer's configuration is exempt too, as are leftover addresses that are no longer configured.
 struct OneHolderChecker: Checker {
+  /// One for each check of how long two holders have overlapped.
+  private(set) var verdicts = 0
   /// When each virtual router began to have more than one holder.
   private var since: [VRID: Instant] = [:]
   /// Whether the node that last became Active must have probed for an existing holder first. That is not expected after
@@ -26,8 +28,6 @@ struct OneHolderChecker: Checker {
   private var lastOutage = Instant(sinceBoot: .zero)
   /// Whether any virtual router had more than one holder after the last step that could change that.
   private var hasSeveral = false
-
-  func isActive(_ model: ClusterModel) -> Bool { model.carriesFrames && !model.isStalled }
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     if step.trace.contains(where: \.mayChangeHolders) {
@@ -44,7 +44,7 @@ struct OneHolderChecker: Checker {
       let isFirst = model.active(vrid).count == 1 || asked[vrid] != false
       asked[vrid] = isCalm && transition.reason.isSilence && step.time - lastOutage > model.longestLease && isFirst
     }
-    guard isActive(model) else {
+    guard model.carriesFrames, !model.isStalled else {
       since = [:]
       excused = Set(model.vrids.filter { max(model.holders($0).count, model.active($0).count) > 1 })
       // Record the outage, because probes may have been lost in it. Takeovers shortly afterward do not count as probed.
@@ -78,6 +78,7 @@ struct OneHolderChecker: Checker {
         continue
       }
       if excused.contains(vrid) { continue }
+      verdicts += 1
       let begin = since[vrid] ?? step.time
       since[vrid] = begin
       guard step.time > begin + model.worstLatency * 4 + .milliseconds(20) else { continue }

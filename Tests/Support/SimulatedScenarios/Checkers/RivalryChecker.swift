@@ -6,6 +6,8 @@ import VRRP
 /// immediately, without waiting for its next advertisement. The other one yields. Priority 0 from another router also
 /// gets an immediate response. RFC 9568 §6.4.3 (FSM-10, FSM-11, FSM-12)
 struct RivalryChecker: Checker {
+  /// One for each conflict between two Active Routers that has ended, or is overdue.
+  private(set) var verdicts = 0
   /// The time by which each loser must have yielded.
   private var ends: [Conflict: Instant] = [:]
   /// The time by which an Active Router must have responded to priority 0. FSM-10
@@ -23,8 +25,6 @@ struct RivalryChecker: Checker {
 
   /// How long a response may be delayed, because one response covers all advertisements that arrive within this time.
   private static let answerDistance: Duration = .milliseconds(10)
-
-  func isActive(_ model: ClusterModel) -> Bool { model.quietSince != nil }
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     defer { noteLastResorts(step, model) }
@@ -100,6 +100,7 @@ struct RivalryChecker: Checker {
         model[conflict.loser]?.active[conflict.vrid] == nil || model[conflict.winner]?.active[conflict.vrid] == nil
       guard isOver || model.time > end else { continue }
       ends[conflict] = nil
+      verdicts += 1
       if isOver { continue }
       violations.append(
         "\(conflict.loser), VRID \(conflict.vrid): still Active, although it must yield to \(conflict.winner)")

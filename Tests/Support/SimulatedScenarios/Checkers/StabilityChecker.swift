@@ -8,6 +8,8 @@ import VRRP
 ///   Preempt_Mode protects.
 /// - There are no transitions after the settling time.
 struct StabilityChecker: Checker {
+  /// One for each takeover that counts toward the limit of one for each disturbance.
+  private(set) var verdicts = 0
   private var activations: [Place: Int] = [:]
   /// When each node became a Backup Router with its current configuration.
   private var backups: [Place: Instant] = [:]
@@ -16,13 +18,11 @@ struct StabilityChecker: Checker {
   /// The trackers that are down, as pairs of `[node name, tracker name]`.
   private var failedTrackers: Set<[String]> = []
 
-  func isActive(_ model: ClusterModel) -> Bool { model.quietSince != nil }
-
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     if step.trace.contains(where: \.isSpinning) { return ["a router's next deadline is in the past"] }
     if step.trace.contains(where: \.isDisturbance) { activations = [:] }
     let earlyPreemptions = earlyPreemptions(step, model)
-    guard isActive(model) else { return earlyPreemptions }
+    guard model.quietSince != nil else { return earlyPreemptions }
     var violations = earlyPreemptions
     for case .transition(let node, let vrid, let transition) in step.trace {
       if model.isSettled {
@@ -40,6 +40,7 @@ struct StabilityChecker: Checker {
       {
         continue
       }
+      verdicts += 1
       activations[Place(node: node, vrid: vrid), default: 0] += 1
       if activations[Place(node: node, vrid: vrid)] == 2 {
         violations.append("\(node), VRID \(vrid): Active for the second time after one disturbance")
