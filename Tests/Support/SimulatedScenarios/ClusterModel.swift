@@ -193,7 +193,7 @@ extension ClusterModel {
 
   private mutating func take(_ incident: ExternalEvent) {
     switch incident {
-    case .start(let name): change(name) { $0.hasPower = true }
+    case .start(let name), .startPlain(let name): change(name) { $0.hasPower = true }
     case .crash(let name): change(name) { $0.losePower() }
     case .kill(let name):
       if self[name]?.active.isEmpty == false { leaseEnd = time + longestLease }
@@ -260,7 +260,8 @@ extension ClusterModel {
 extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
-    case .start, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .port, .reload: false
+    case .start, .startPlain, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .port, .reload:
+      false
     case .freeze, .thaw, .stall, .delay, .hang, .firewall, .linkDown, .linkUp, .cut, .block, .partition, .heal,
       .quality,
       .linkQuality,

@@ -13,7 +13,7 @@
 // The first addresses of a node are on the network that VRRP uses. Events are written like `ExternalEvent.description`.
 // `preempt` is true, false, or a delay. A router keeps connections unless it has `connections ignore`, and `notify
 // start 1s stop 3s` gives it a script. `demotion 21` stands for `verify: {failover: true}`, with the priority that a
-// demotion costs.
+// demotion costs. `start-plain` starts a plain VRRP router, such as keepalived, in place of vipd.
 
 import NetworkTypes
 import RouterTypes
@@ -231,7 +231,7 @@ extension Words {
   mutating func happenings() throws -> [Scenario.Happening] {
     let verb = try next()
     switch verb {
-    case "start", "crash", "kill", "stop", "resume", "freeze", "thaw", "flush":
+    case "start", "start-plain", "crash", "kill", "stop", "resume", "freeze", "thaw", "flush":
       var incidents: [Scenario.Happening] = []
       repeat { incidents.append(.incident(try incident(verb, try next()))) } while !isEmpty
       return incidents
@@ -290,6 +290,7 @@ extension Words {
   private func incident(_ verb: String, _ node: String) throws -> ExternalEvent {
     switch verb {
     case "start": .start(node)
+    case "start-plain": .startPlain(node)
     case "crash": .crash(node)
     case "kill": .kill(node)
     case "stop": .stop(node)

@@ -232,6 +232,7 @@ extension ExternalEvent: CustomStringConvertible {
   public var description: String {
     switch self {
     case .start(let node): "start \(node)"
+    case .startPlain(let node): "start-plain \(node)"
     case .crash(let node): "crash \(node)"
     case .stop(let node): "stop \(node)"
     case .kill(let node): "kill \(node)"

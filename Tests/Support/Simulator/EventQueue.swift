@@ -20,6 +20,8 @@ struct EventQueue: Sendable {
     case firstCheck(String, node: Int)
     /// The kernel checks whether the lease of a virtual router's addresses has ended.
     case leaseEnd(VRID, node: Int)
+    /// The timer of a plain peer may be due.
+    case plainTimer(node: Int)
     /// A helper may have something to do.
     case helperDeadline(VRID, node: Int)
     /// vipd shows its helpers that it runs.

@@ -8,6 +8,9 @@ import VRRP
 public enum ExternalEvent: Sendable, Hashable {
   /// Powers the host on and starts vipd, unless they run already. vipd gets the trackers' results a moment later.
   case start(String)
+  /// Powers the host on and starts a plain VRRP router, such as keepalived, in place of vipd, which must not be running.
+  /// It reacts only to `stop`, `crash`, and `tracker`.
+  case startPlain(String)
   /// The host loses power, and with it all its addresses.
   case crash(String)
   /// vipd gets SIGTERM.

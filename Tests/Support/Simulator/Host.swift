@@ -17,6 +17,8 @@ public struct Host: Sendable {
   /// Nil if vipd does not run.
   public var vipd: Node? { didSet { due = vipd?.nextDeadline } }
   private(set) var due: Instant?
+  /// Nil unless the host runs another VRRP implementation in place of vipd.
+  var plainPeer: PlainPeer?
   /// vipd's thread for addresses, and what it has still to do.
   var reconciler = Reconciler()
   var wanted: DesiredState?
@@ -131,6 +133,7 @@ public struct Host: Sendable {
 
   mutating func losePower() {
     hasPower = false
+    plainPeer = nil
     held = [:]
     manual = []
     drain = nil

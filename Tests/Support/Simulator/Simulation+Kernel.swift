@@ -48,7 +48,7 @@ extension Simulation {
   }
 
   /// Installs addresses or renews their lease. Addresses whose lease has ended are installed again.
-  private mutating func hold(_ places: [AddressPlacement], of vrid: VRID, _ lease: Duration?, on node: Int) {
+  mutating func hold(_ places: [AddressPlacement], of vrid: VRID, _ lease: Duration?, on node: Int) {
     let known = hosts[node].held[vrid]
     let new = places.filter { known?.places.contains($0) != true }
     var holding = known ?? Host.Holding()
@@ -67,7 +67,7 @@ extension Simulation {
     return named?.first { $0.address.ip == place.address.ip } ?? VirtualAddress(place.address)
   }
 
-  private mutating func release(_ places: [AddressPlacement], of vrid: VRID, on node: Int) {
+  mutating func release(_ places: [AddressPlacement], of vrid: VRID, on node: Int) {
     guard var holding = hosts[node].held[vrid] else { return }
     let left = holding.places.indices.filter { !places.contains(holding.places[$0]) }
     let removed = holding.places.indices.filter { !left.contains($0) }.map { holding.addresses[$0] }
@@ -151,21 +151,27 @@ extension Simulation {
   }
 
   mutating func send(_ transmission: Transmission, from node: Int, isRoutine: Bool) {
-    let family = transmission.source.family
     for sent in transmission.datagrams {
-      for receiver in receivers(of: sent.destination, except: node) {
-        let datagram = ReceivedDatagram(
-          payload: sent.payload, source: transmission.source, destination: sent.destination, hopLimit: 255,
-          interfaceIndex: hosts[receiver].interface(of: sent.destination))
-        let (passage, arrivals) = transmit(
-          from: node, to: receiver, on: transmission.interfaceIndex, family, isVRRP: true)
-        for arrival in arrivals { queue.add(.datagram(datagram, node: receiver), at: arrival) }
-        trace.append(
-          .sent(
-            Sending(
-              sender: hosts[node].name, receiver: hosts[receiver].name, advertisement: transmission.advertisement,
-              family: family, passage: passage, isRoutine: isRoutine)))
-      }
+      let datagram = ReceivedDatagram(
+        payload: sent.payload, source: transmission.source, destination: sent.destination, hopLimit: 255,
+        interfaceIndex: transmission.interfaceIndex)
+      send(transmission.advertisement, as: datagram, from: node, isRoutine: isRoutine)
+    }
+  }
+
+  /// - Parameter sent: the encoded advertisement, with the sender's interface.
+  mutating func send(_ advertisement: Advertisement, as sent: ReceivedDatagram, from node: Int, isRoutine: Bool) {
+    let family = sent.source.family
+    for receiver in receivers(of: sent.destination, except: node) {
+      var received = sent
+      received.interfaceIndex = hosts[receiver].interface(of: sent.destination)
+      let (passage, arrivals) = transmit(from: node, to: receiver, on: sent.interfaceIndex, family, isVRRP: true)
+      for arrival in arrivals { queue.add(.datagram(received, node: receiver), at: arrival) }
+      trace.append(
+        .sent(
+          Sending(
+            sender: hosts[node].name, receiver: hosts[receiver].name, advertisement: advertisement, family: family,
+            passage: passage, isRoutine: isRoutine)))
     }
   }
 
@@ -219,6 +225,14 @@ extension Simulation {
   private func receivers(of destination: IPAddress, except node: Int) -> [Int] {
     destination == destination.family.vrrpGroup
       ? hosts.indices.filter { $0 != node } : owners[destination].map { [$0] } ?? []
+  }
+
+  /// Announces an address at the host's own hardware address.
+  mutating func announce(_ place: AddressPlacement, of vrid: VRID, from node: Int) {
+    let frame = RecordingKernel.Frame(
+      address: place.address.ip, hardwareAddress: hosts[node].hardwareAddresses[place.interfaceIndex - 1],
+      interfaceIndex: place.interfaceIndex)
+    announce(frame, of: vrid, from: node)
   }
 
   private mutating func announce(_ announcement: RecordingKernel.Frame, of vrid: VRID, from node: Int) {

@@ -147,6 +147,7 @@ extension Simulation {
       deliver(.tracker(tracker, isUp: hosts[node].trackers[tracker] ?? true), to: node)
     case .leaseEnd(let vrid, let node):
       checkLease(vrid, on: node)
+    case .plainTimer(let node): servePlainTimer(on: node)
     case .helperDeadline(let vrid, let node):
       changeHelper(of: vrid, on: node) { [now] in $0.advance(to: now) }
     case .heartbeat(let node): sendHeartbeat(on: node)
@@ -163,6 +164,7 @@ extension Simulation {
   private mutating func happen(_ incident: ExternalEvent, on interface: Int) {
     switch incident {
     case .start(let name): start(networks.number(of: name))
+    case .startPlain(let name): startPlainPeer(on: networks.number(of: name))
     case .crash(let name): hosts[networks.number(of: name)].losePower()
     case .kill(let name): endProcess(on: networks.number(of: name))
     case .stop(let name): deliver(.terminate, to: networks.number(of: name))
@@ -214,6 +216,7 @@ extension Simulation {
   }
 
   private mutating func start(_ node: Int) {
+    precondition(hosts[node].plainPeer == nil, "\(hosts[node].name) still runs a plain peer")
     hosts[node].hasPower = true
     guard hosts[node].vipd == nil else {
       hosts[node].startsAgain = hosts[node].isStopping
@@ -268,6 +271,7 @@ extension Simulation {
   }
 
   private mutating func hand(_ input: Host.Input, to node: Int) {
+    guard hosts[node].plainPeer == nil else { return handToPlainPeer(input, on: node) }
     guard hosts[node].hasPower, hosts[node].vipd != nil else { return }
     guard !hosts[node].isFrozen else { return hosts[node].inbox.append(input) }
     take(input, on: node)
