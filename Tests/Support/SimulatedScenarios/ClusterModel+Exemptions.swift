@@ -25,7 +25,7 @@ extension ClusterModel {
 
   /// Whether the nodes have had enough undisturbed time to agree on one holder through hellos, even if VRRP is blocked.
   public func isSettledDirectly(_ vrid: VRID) -> Bool {
-    guard networks.carriesFrames, time >= lastFaultEnd + settlingTime + longestLease else { return false }
+    guard networks.carriesFrames, time >= lastFaultEnd + settlingTime else { return false }
     return nodes.allSatisfy { node in
       let exchangesHellos = node.hasLink || isIsolated(node, vrid)
       return exchangesHellos && !node.isDisturbed && !node.hasManualAddresses
