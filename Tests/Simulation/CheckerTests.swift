@@ -158,6 +158,39 @@ struct CheckerTests {
     #expect(unhealthy.violations(of: BlockedVRRPChecker(), steps).count == 1)
   }
 
+  @Test(
+    "A split brain is reported while hellos pass, but not during a partition",
+    arguments: [(ExternalEvent.block(from: "a", to: "b"), 1), (.partition([["a"], ["b"]]), 0)])
+  func splitBrain(_ fault: ExternalEvent, _ violations: Int) throws {
+    var harness = try CheckerHarness()
+    let steps: [(Int, [TraceEvent])] = [
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (60, [.incident(fault)]),
+      (64, harness.rises("b")), (65, []),
+    ]
+    #expect(harness.violations(of: OneHolderChecker(), steps).count == violations)
+  }
+
+  @Test("After the holder has lost the clients' network, a late takeover is reported", arguments: [(64, 0), (71, 1)])
+  func unreachableHolder(_ takeover: Int, _ violations: Int) throws {
+    var harness = try CheckerHarness()
+    let steps: [(Int, [TraceEvent])] = [
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (59, []),
+      (60, [.incident(.on(network: "eth0", .linkDown("a")))]), (takeover, harness.rises("b")), (120, []),
+    ]
+    #expect(harness.violations(of: NetworkChecker(), steps).count == violations)
+  }
+
+  @Test("A split brain that outlasts the repair of a network is reported", arguments: [(71, 0), (72, 1)])
+  func splitBrainAfterRepair(_ end: Int, _ violations: Int) throws {
+    var harness = try CheckerHarness()
+    let steps: [(Int, [TraceEvent])] = [
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (59, []),
+      (60, [.incident(.on(network: "eth0", .partition([["a"], ["b"]])))]), (64, harness.rises("b")),
+      (70, [.incident(.heal)]), (end, harness.yields("b", to: "a")), (120, []),
+    ]
+    #expect(harness.violations(of: NetworkChecker(), steps).count == violations)
+  }
+
   @Test("An Active node without its addresses is reported")
   func addresses() throws {
     var harness = try CheckerHarness()
