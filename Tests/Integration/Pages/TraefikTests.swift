@@ -62,7 +62,11 @@ private struct Managers {
     let phone = try AlertReceiver(on: testbed.client)
     var landmarks = 0
     for command in page.commands {
-      if command.text.hasPrefix("systemctl stop docker") {
+      if command.text.contains("connections: keep") {
+        #expect(landmarks == 0, "the optional step must precede the faults, which expect connections to survive")
+        landmarks += 1
+        try await reader.type(command, of: page)
+      } else if command.text.hasPrefix("systemctl stop docker") {
         landmarks += 1
         try keepApplicationOffHolder()
         try await expectNoLoss("Docker stops", cutsOverlay: true) { try await reader.type(command, of: page) }
@@ -91,7 +95,7 @@ private struct Managers {
         try await reader.type(command, of: page)
       }
     }
-    #expect(landmarks == 5, "the page no longer has the commands that this test looks for")
+    #expect(landmarks == 6, "the page no longer has the commands that this test looks for")
   }
 
   /// Then requests cross the overlay network, and a stop of swarm1 ends no backend.

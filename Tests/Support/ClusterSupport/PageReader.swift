@@ -12,7 +12,7 @@ struct PageReader {
   /// What runs on the hosts before the reader begins.
   enum Environment: String {
     case vipd, keepalived, nginx, swarm, compose
-    /// vipd, with Packaging/examples/swarm.yaml.
+    /// vipd, with the README's cluster file.
     case example
     /// A Swarm with the images of traefik-stack.yaml, and neither vipd nor keepalived.
     case managers
@@ -133,7 +133,7 @@ struct PageReader {
     case .vipd: try await prepareDaemons(file: Self.smallFile, port: 443)
     case .example:
       for node in testbed.nodes { try await node.startStubsOfSwarmExample() }
-      try await prepareDaemons(file: DocumentationPage.swarmExample(), port: 80)
+      try await prepareDaemons(file: DocumentationPage.readmeFile(), port: 80)
     case .managers: try await prepareManagers()
     case .keepalived: try await prepareKeepalived()
     case .nginx: try await prepareNginx()

@@ -28,7 +28,7 @@ public struct ScenarioGenerator {
   private var rollout: [Scenario.Happening] = []
 
   /// Even seeds have a default file. A third of all scenarios have notify scripts, and about a sixth have
-  /// `failover: true` and closed ports. Every sixteenth seed has those at the README's 300 ms.
+  /// `failover: true` and closed ports. Every sixteenth seed has those at a web proxy's 300 ms.
   ///
   /// - Parameter seed: for generating the scenario, and for running it.
   public static func scenario(seed: UInt64) -> Scenario {

@@ -38,11 +38,16 @@ struct InitTests {
     }
   }
 
-  @Test("The README's command writes the README's cluster, also for two nodes", arguments: [3, 2])
-  func traefik(nodeCount: Int) async throws {
-    let readme = "../README.md"
-    var command = try DocumentationPage.block(of: readme, with: "vipctl init")
-    var expected = try DocumentationPage.block(of: readme, with: "virtual_routers:")
+  @Test(
+    "The README's command writes the README's cluster, and `--keep-connections` adds its optional lines",
+    arguments: [3, 2], [false, true])
+  func traefik(nodeCount: Int, keepsConnections: Bool) async throws {
+    var command = try DocumentationPage.block(of: DocumentationPage.readme, with: "vipctl init")
+    var expected = try DocumentationPage.readmeFile()
+    if keepsConnections {
+      command += " --keep-connections"
+      expected += try DocumentationPage.block(of: DocumentationPage.readme, with: "connections: keep")
+    }
     if nodeCount == 2 {
       command.replace(",swarm3=192.168.20.33", with: "")
       expected.replace(/.*swarm3.*\n/, with: "")
@@ -52,7 +57,8 @@ struct InitTests {
       let result = try initialize(arguments, on: testbed["n1"])
       #expect(result.status.isSuccess, "\(result)")
       let text = try testbed["n1"].shell("cat /run/new/vipd.yaml")
-      #expect(text.contains(/next two lines.*filter source addresses.*\n.*\n +connections: keep.*\n +interval:/))
+      let linesWithWarning = /next two lines.*filter source addresses.*\n.*\n +connections: keep.*\n +interval:/
+      #expect(text.contains(linesWithWarning) == keepsConnections)
       let written = Configuration.ClusterFile.parse(text: text, fileName: "f")
       #expect(written.diagnostics.isEmpty)
       #expect(try written.get().control.listen?.description == "127.0.0.1:9112", "monitoring stays local")

@@ -23,7 +23,7 @@ import TextOutput
   @Option(help: "The number of open connections in the set-up with many of them; 0 leaves it out.")
   var connections = 10_000
 
-  @Flag(help: "Measure only the set-up with the README's cluster file.")
+  @Flag(help: "Measure only the set-up with swarm.yaml: the README's file and its optional lines.")
   var readme = false
 
   @Flag(

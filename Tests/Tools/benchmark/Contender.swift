@@ -15,7 +15,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     case typical
     /// Both daemons run the same scripts.
     case scripts
-    /// vipd runs the README's whole cluster file. keepalived runs its two scripts at that file's intervals.
+    /// vipd runs the example swarm.yaml. keepalived runs its two scripts at that file's intervals.
     case readme
   }
 
@@ -47,7 +47,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     var isHeavy: Bool { virtualRouters > 1 || connections > 0 }
 
     var name: String {
-      if checks == .readme { return "the README's file" }
+      if checks == .readme { return "`swarm.yaml`" }
       if virtualRouters > 1 { return "\(intervalMs) ms, \(virtualRouters) virtual routers" }
       if connections > 0 { return "\(intervalMs) ms, \(connections) connections" }
       return "\(intervalMs) ms, checks: \(checks)"
@@ -112,7 +112,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     try Programs.version(of: self == .vipd ? Programs.beside("vipd") : Self.keepalivedPath)
   }
 
-  /// The README's file, with the test bed's node names and subnet. A test keeps this example equal to the README.
+  /// The README's file and its optional lines, with the test bed's node names and subnet.
   private static func readmeFile() throws -> String {
     try String(contentsOfFile: "\(Repository.root)/Packaging/examples/swarm.yaml", encoding: .utf8)
       .replacing("name: swarm", with: "name: n")

@@ -28,15 +28,27 @@ import VRRP
 
   /// `Packaging/rehearse` and the README's screenshot use that example too.
   @Test(
-    "The README and the first tutorial show the same cluster as the Swarm example",
+    "The Swarm example is the file of the README and of the first tutorial, plus their two optional lines",
     arguments: ["README.md", "Packaging/Documentation/tutorials/SwarmManagers.md"])
   func isTheSame(page: String) throws {
     let text = try String(contentsOfFile: "\(Repository.root)/\(page)", encoding: .utf8)
     let lines = text.split(separator: "\n")
     let start = try #require(lines.lastIndex { $0.hasPrefix("cluster: ") })
-    let example = lines[start...].prefix { $0 != "```" }
+    let file = lines[start...].prefix { $0 != "```" }
+    let optionalStart = try #require(lines.firstIndex { $0.hasPrefix("    connections: keep") })
+    #expect(optionalStart > file.endIndex, "the first file must be safe on every network")
+    let example = Array(file) + lines[optionalStart...].prefix(2)
     let cluster = try ClusterFile.parse(text: example.joined(separator: "\n") + "\n", fileName: page).get()
     #expect(try cluster == load(example: "swarm").get())
+  }
+
+  @Test("The README's track script fits into its cluster without a warning")
+  func trackScript() throws {
+    let readme = try String(contentsOfFile: "\(Repository.root)/README.md", encoding: .utf8)
+    let tracker = try #require(readme.split(separator: "\n").first { $0.hasPrefix("  app: ") })
+    let text = try String(contentsOfFile: "\(Repository.root)/Packaging/examples/swarm.yaml", encoding: .utf8)
+      .replacing("trackers:\n", with: "trackers:\n\(tracker)\n").replacing("track: [", with: "track: [app, ")
+    #expect(ClusterFile.parse(text: text, fileName: "README.md").diagnostics.map(\.description) == [])
   }
 
   @Test("In the example with two interfaces, an address keeps its own interface")
