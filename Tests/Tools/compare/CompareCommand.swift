@@ -101,7 +101,7 @@ import TextOutput
       vipdVersion: try Programs.version(of: Programs.beside("vipd")),
       keepalivedVersion: try Programs.version(of: Setup.keepalivedPath), tuning: tuning,
       cases: try await Interruption.cancelling { try await comparison.play() })
-    try Files.write(JSON.document(results), to: "\(Self.outputDirectory)/results.json")
+    try Files.write(results.jsonWithOneCasePerLine(), to: "\(Self.outputDirectory)/results.json")
     Terminal.writeToStandardError("results.json and the daemons' logs are in \(Self.outputDirectory).")
     return results
   }

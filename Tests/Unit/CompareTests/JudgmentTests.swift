@@ -9,6 +9,7 @@ import Testing
 /// How the comparison gets from what clients have seen to its verdict, its exit status, and its page.
 struct JudgmentTests {
   private static let baseline = Outcome(failedNew: 40, secondsWithoutService: 2.3)
+  private static let resultsPath = "\(Repository.root)/\(BenchmarksPage.resultsPath)"
 
   /// - Parameter failed: vipd's failed connections in each run. keepalived has 40.
   private func result(_ name: String = "a", failed: [Int], errors: [String] = []) -> CaseResult {
@@ -44,7 +45,7 @@ struct JudgmentTests {
 
   @Test("The page, the chart, and the README's totals follow from the committed results")
   func rawResults() throws {
-    let results = try Results(file: "\(Repository.root)/\(BenchmarksPage.resultsPath)")
+    let results = try Results(file: Self.resultsPath)
     let report = try Report(results: results, accepted: .committed())
     let isPageCurrent = try BenchmarksPage(report: report).inserted(into: committedPage()) == committedPage()
     let chart = try String(contentsOfFile: "\(Repository.root)/\(BenchmarksPage.chartPath)", encoding: .utf8)
@@ -54,6 +55,14 @@ struct JudgmentTests {
       "Of \(results.cases.count) cases, vipd is better in \(report.cases(.better).count), "
       + "the same in \(report.cases(.same).count), and worse in \(report.cases(.worse).count)."
     #expect(try String(contentsOfFile: "\(Repository.root)/README.md", encoding: .utf8).contains(totals))
+  }
+
+  @Test("The committed results have each case of the fixed set, as the comparison writes them")
+  func resultsFile() throws {
+    let results = try Results(file: Self.resultsPath)
+    #expect(try results.cases.map(\.name) == Case.fixedSet().map(\.name))
+    let isCurrent = try results.jsonWithOneCasePerLine() == String(contentsOfFile: Self.resultsPath, encoding: .utf8)
+    #expect(isCurrent, "run Tests/Tools/compare/run --results \(BenchmarksPage.resultsPath)")
   }
 
   @Test("Two of three runs decide")
@@ -111,10 +120,13 @@ struct JudgmentTests {
     }
   }
 
-  @Test("The page shows the rows that vipd loses, and has each case of the fixed set")
+  @Test("The page shows each loss and each win, and no tie")
   func page() throws {
     let committed = try committedPage()
-    #expect(try Case.fixedSet().map(\.name).filter { !committed.contains("| `\($0)` |") } == [])
+    for result in try Results(file: Self.resultsPath).cases {
+      let isShown = committed.contains("| `\(result.name)` |")
+      #expect(isShown == (result.verdict != .same), "\(result.name)")
+    }
 
     let report = try report(result("pause/x", failed: [70, 90, 80]), result("stall/x", failed: [90, 90, 90]))
     let page = try BenchmarksPage(report: report).inserted(into: committed)
@@ -135,12 +147,12 @@ struct JudgmentTests {
     #expect(table.contains(standby.name) && !table.contains(uncited.name))
   }
 
-  @Test("The page gives a cause for each false OK and each false alarm in its tables")
+  @Test("The page gives a cause for each false OK and each false alarm in the results")
   func probeCauses() throws {
     let page = try committedPage()
     let causes = try #require(page.split(separator: "\n## ").first { $0.hasPrefix("Why the probe was wrong") })
-    for row in page.split(separator: "\n") where row.contains("| false ") {
-      let faultAndPlace = row.trimmingPrefix("| `").split(separator: "/").prefix(2).joined(separator: "/")
+    for result in try Results(file: Self.resultsPath).cases where result.hasFalseOk || result.hasFalseAlarm {
+      let faultAndPlace = result.name.split(separator: "/").prefix(2).joined(separator: "/")
       #expect(causes.contains("`\(faultAndPlace)`"))
     }
   }

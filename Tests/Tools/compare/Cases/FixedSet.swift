@@ -1,4 +1,4 @@
-// The cases of the table in Benchmarks.md. A test makes sure that they have each value of each dimension.
+// The cases that Benchmarks.md reports on. A test makes sure that they have each value of each dimension.
 
 extension Case {
   static func fixedSet() throws -> [Case] {

@@ -17,7 +17,7 @@ struct BenchmarksPage {
   func write() throws {
     let path = "\(Repository.root)/\(Self.path)"
     try Files.write(inserted(into: String(contentsOfFile: path, encoding: .utf8)), to: path)
-    try Files.write(JSON.document(report.results), to: "\(Repository.root)/\(Self.resultsPath)")
+    try Files.write(report.results.jsonWithOneCasePerLine(), to: "\(Repository.root)/\(Self.resultsPath)")
     try Files.write(Chart(report: report).svg, to: "\(Repository.root)/\(Self.chartPath)")
   }
 
@@ -46,7 +46,6 @@ struct BenchmarksPage {
       if !losses.isEmpty { paragraphs += [entry.reason, table(of: losses + cited)] }
     }
     paragraphs += ["### Where vipd is better", table(of: report.cases(.better))]
-    paragraphs += ["### Where both are the same", table(of: report.cases(.same))]
     paragraphs += [
       "### Faults and set-ups",
       table(["fault", "what happens"], Fault.allCases.map { ["`\($0.rawValue)`", $0.meaning] }),
@@ -63,8 +62,7 @@ struct BenchmarksPage {
       "```yaml\n\(setup.vipdFile)```",
       "This is keepalived's file on n1:",
       "```text\n\(setup.keepalivedFile(for: "n1", .expert, isWeighted: false))```",
-      "The weighted variant has a weight, and no `preempt_delay`:",
-      "```text\n\(setup.keepalivedFile(for: "n1", .expert, isWeighted: true))```",
+      "The weighted variant has `weight -50`, and no `preempt_delay`.",
     ]
   }
 

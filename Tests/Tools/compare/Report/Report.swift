@@ -1,3 +1,4 @@
+import FoundationEssentials
 import TextOutput
 
 /// What was measured. This is the JSON that is printed and saved.
@@ -6,6 +7,25 @@ struct Results: Sendable, Codable {
   var keepalivedVersion: String
   var tuning = Tuning.expert
   var cases: [CaseResult]
+
+  /// The text of results.json. Each case has one line, so that grep finds all of its numbers.
+  func jsonWithOneCasePerLine() throws -> String {
+    let encoder = JSONEncoder()
+    encoder.outputFormatting = [.sortedKeys, .withoutEscapingSlashes]
+    encoder.keyEncodingStrategy = .convertToSnakeCase
+    let lines = try cases.map { String(decoding: try encoder.encode($0), as: UTF8.self) }
+    return try """
+    {
+      "vipd_version": \(JSON.line(vipdVersion)),
+      "keepalived_version": \(JSON.line(keepalivedVersion)),
+      "tuning": \(JSON.line(tuning)),
+      "cases": [
+        \(lines.joined(separator: ",\n    "))
+      ]
+    }
+
+    """
+  }
 }
 
 /// The results of a comparison, judged with the list of accepted losses: the table, the summary, and the exit status.
