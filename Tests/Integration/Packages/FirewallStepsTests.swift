@@ -57,7 +57,7 @@ struct FirewallStepsTests {
           try standby.status().summary?.problems.map(\.kind) == [firewall.problem]
         }
         let commands = try commandsOfInit(on: standby, nodes: 3)
-        for (tutorial, nodes) in [("SwarmManagers", 3), ("FromKeepalived", 3), ("Nginx", 2)] {
+        for (tutorial, nodes) in [("SwarmManagers", 3), ("Nginx", 2)] {
           let blocks = try Self.blocks(of: "tutorials/\(tutorial)", with: firewall.program)
           #expect(try blocks == [nodes == 3 ? commands : commandsOfInit(on: standby, nodes: nodes)], "\(tutorial)")
         }

@@ -65,7 +65,7 @@ private struct AlertingCluster {
 
   var isLastMessageTrue: Bool { lastMessage?.state == state }
 
-  /// Whether a limit in Notifications.md applies: a node is throttled, or the last message's author cannot correct it.
+  /// Whether a documented limit applies: a node is throttled, or the last message's author cannot correct it.
   var isExempt: Bool {
     if nodes.contains(where: { $0.deliveries >= 10 }) { return true }
     guard let lastMessage else { return false }
