@@ -85,7 +85,7 @@ import TextOutput
       (clusterFile(nodes: "nodes: swarm"), "a list of hosts"),
       (clusterFile(more: "spread: true"), "'nodes' in each virtual router"),
       (clusterFile(more: "spread: false"), "remove it"),
-      (clusterFile(more: "labels: 10.0.0.50/24"), "under 'virtual_routers'"),
+      (clusterFile(routers: "labels: 10.0.0.50/24"), "under 'virtual_routers'"),
     ])
   func withdrawnKey(file: String, advice: String) {
     #expect(diagnostics(of: file).map { $0.contains(/error: .* was withdrawn/) } == [true])

@@ -59,14 +59,15 @@ struct Mapping<Target: Sendable>: Sendable {
   func read(_ node: YAMLNode) throws -> Target {
     var target = defaults
     var diagnostics = Diagnostics()
-    var misspelled: Set<String> = []
+    var suggested: Set<String> = []
     for value in try values(in: node) where !keys.contains(where: { $0.name == value.key }) {
       if let removed = RemovedKey(value.key, in: path) {
         diagnostics.error(removed.message, at: value.keyPosition, hint: removed.hint)
+        if let replacement = removed.replacement { suggested.insert(replacement) }
         continue
       }
       let nearest = NearestWord.to(value.key, among: keys.map(\.name))
-      if let nearest { misspelled.insert(nearest) }
+      if let nearest { suggested.insert(nearest) }
       diagnostics.error(
         "unknown key \(value.key.quoted)", at: value.keyPosition, hint: hint(for: value.key, nearest: nearest))
     }
@@ -74,7 +75,7 @@ struct Mapping<Target: Sendable>: Sendable {
       let example = "for example: \(key.name): \(key.example)"
       if let value = node[key.name] {
         diagnostics.collect(hint: example) { try key.read(value, &target) }
-      } else if key.isRequired, !misspelled.contains(key.name) {
+      } else if key.isRequired, !suggested.contains(key.name) {
         diagnostics.error("missing key '\(key.name)'", at: node.position, hint: example)
       }
     }
