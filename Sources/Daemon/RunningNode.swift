@@ -58,7 +58,7 @@ actor RunningNode {
   let trackers: TrackerSupervisor
   private let hooks: HookSupervisor
   private let alerts: Alerts
-  private let drains: DrainKeeper
+  private let drains: DrainStore
   private let reloader: Reloader
   private var watchdog: Watchdog?
   private var clockSteps = ClockSteps()
@@ -93,7 +93,7 @@ actor RunningNode {
     trackers = TrackerSupervisor(context, verifications: Verifications(reportingTo: verifications))
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
     alerts = Alerts(events: events, logger: setup.logger)
-    drains = DrainKeeper(context)
+    drains = DrainStore(context)
     reloader = Reloader(
       context, source: setup.source, loaded: setup.configuration, trackers: trackers, hooks: hooks,
       alerts: alerts, allowsRoot: setup.allowsRoot)

@@ -15,7 +15,7 @@ import VRRP
 /// can. With --force, it holds none.
 struct DrainCommands {
   let context: NodeContext
-  let drains: DrainKeeper
+  let drains: DrainStore
   /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
   let connections: ConnectionWorker?
   let risks: [VRID: HandoverRisks]

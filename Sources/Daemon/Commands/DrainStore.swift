@@ -38,7 +38,7 @@ struct DrainOrder: Codable, Sendable, Hashable {
 ///
 /// A drain with a time limit ends after that time, whatever happens to the host and its clock. A drain without one ends
 /// with the host's next boot. `vipctl resume` ends both.
-final class DrainKeeper {
+final class DrainStore {
   private let context: NodeContext
 
   init(_ context: NodeContext) {
