@@ -284,17 +284,19 @@ extension ConnectionHost {
       kept[address] = nil
     }
     for family in preparedFamilies.union(writtenRules.keys) { try write(rules, keepingTable(family)) }
-    let routeDeadline = Instant.now() + Self.maxLocalRouteDelay
+    var withPendingRoute: [KeptAddress] = []
     for (address, interface) in rules.kept {
       let oldInterface = kept.updateValue(interface, forKey: address)
       let isNew = oldInterface != interface && !resumed.contains(address)
-      let isRoutePending = isNew && address.family == .ipv6 && !keptInKernel.contains(address)
+      let getsRouteLater = isNew && address.family == .ipv6 && !keptInKernel.contains(address)
       let keptAddress = KeptAddress(address, on: interface)
       try sendOrThrow(keptAddress.installation(lease: rules.lease))
       // Errors are ignored, because these requests fail while the interface is down.
       _ = route.exchange(keptAddress.pathToHolder(isNew: isNew, lease: rules.lease))
-      removeLocalRoute(of: keptAddress, waitingUntil: isRoutePending ? routeDeadline : .now())
+      let hadRoute = removeLocalRoute(of: keptAddress)
+      if getsRouteLater, !hadRoute { withPendingRoute.append(keptAddress) }
     }
+    removeLateLocalRoutes(of: withPendingRoute)
     resumed = []
   }
 
@@ -325,13 +327,20 @@ extension ConnectionHost {
 
   /// Removes the route with which this host would still take new connections to a kept address.
   ///
-  /// For a new IPv6 address, the kernel adds that route later, from a work queue that all network namespaces share
-  /// (`addrconf_dad_work` in net/ipv6/addrconf.c). Until then, the removal fails with ESRCH. A route that comes after
-  /// the deadline stays until the next renewal.
-  private func removeLocalRoute(of address: KeptAddress, waitingUntil deadline: Instant) {
+  /// - Returns: False if the kernel has no such route.
+  private func removeLocalRoute(of address: KeptAddress) -> Bool {
+    route.exchange([address.localRouteRemoval])[0].code != ESRCH
+  }
+
+  /// Waits for the local routes of new IPv6 addresses, and removes them.
+  ///
+  /// The kernel adds them from a work queue that all network namespaces share (`addrconf_dad_work` in
+  /// net/ipv6/addrconf.c). A route that comes even later stays until the next renewal.
+  private func removeLateLocalRoutes(of addresses: [KeptAddress]) {
     let backoffMicroseconds: useconds_t = 1000
-    while route.exchange([address.localRouteRemoval])[0].code == ESRCH, Instant.now() < deadline {
-      usleep(backoffMicroseconds)
+    let deadline = Instant.now() + Self.maxLocalRouteDelay
+    for address in addresses {
+      while !removeLocalRoute(of: address), Instant.now() < deadline { usleep(backoffMicroseconds) }
     }
   }
 
