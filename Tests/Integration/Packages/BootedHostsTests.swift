@@ -15,7 +15,7 @@ import TextOutput
 
 /// One test runs at a time. Where the kernel limits the real-time share of control groups, each booted host reserves a
 /// tenth of it, so all suites together can boot at most ten hosts at once.
-@Suite("Booted hosts with the package", .secondTier, .serialized)
+@Suite("Booted hosts with the package", .secondTier, .failsOnCrashes, .serialized)
 struct BootedHostsTests {
   private static let address = "10.0.10.39"
   private static let file = """
@@ -48,7 +48,6 @@ struct BootedHostsTests {
       let pid = try hosts[0].unit("MainPID")
       // These files belong to root only if the process cannot dump core. proc(5)
       #expect(try hosts[0].must("stat", "--format", "%U", "/proc/\(pid)/mem") == "root\n")
-      CrashLog.expect("SIGILL")
       try hosts[0].must("kill", "-ILL", pid)
       try await eventually("systemd has restarted vipd") { try hosts[0].unit("NRestarts") == "1" }
       try hosts[0].must("journalctl", "--sync")
@@ -63,6 +62,8 @@ struct BootedHostsTests {
       let lines = try testbed.client.shell("cd /run; " + command.replacing(/vipd-\S+\.debug/, with: symbols.shellWord))
       #expect(lines.contains(/EpollLoop\.swift:[1-9]/), "\(lines)")
     }
+    #expect(CrashLog.current?.unexpected.count == 1, "the test bed finds crashes in a host's journal")
+    CrashLog.expect("SIGILL")
   }
 
   @Test("An upgrade does not restart vipd while a helper could not use the cluster file")

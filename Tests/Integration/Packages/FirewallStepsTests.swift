@@ -7,7 +7,7 @@ import Testbed
 import Testing
 
 /// The firewall steps of the tutorials, with the real ufw, firewalld, and nftables on a booted standby.
-@Suite("The tutorials' firewall steps", .secondTier)
+@Suite("The tutorials' firewall steps", .secondTier, .failsOnCrashes)
 struct FirewallStepsTests {
   private struct Firewall {
     /// The program in the tutorials' commands.

@@ -8,7 +8,7 @@ import Testing
 
 /// The stack's health checks have real timeouts, and would count the load of other tests as failures. So this suite
 /// runs alone.
-@Suite("Three Swarm managers with Traefik", .secondTier, .needsNamespaces, .usesRealTime, .serialized)
+@Suite("Three Swarm managers with Traefik", .secondTier, .failsOnCrashes, .needsNamespaces, .usesRealTime, .serialized)
 struct TraefikTests {
   static let tutorial = "SwarmManagers.md"
 

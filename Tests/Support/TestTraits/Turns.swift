@@ -15,8 +15,8 @@ extension Trait where Self == UsesRealTime {
 }
 
 extension Trait where Self == RunsClusters {
-  /// The test makes hosts in network namespaces. It gets a thread of its own, and waits for a free slot. It fails
-  /// if a host logs a crash that the test has not declared to the ``CrashLog``.
+  /// The test makes hosts in network namespaces. It gets a thread of its own, and waits for a free slot. This
+  /// includes ``FailsOnCrashes``.
   public static var runsClusters: Self { RunsClusters(isFirstInLine: false) }
 
   /// The same for a serialized suite. Its tests get the next free slot, or the suite would run alone at the end.
@@ -54,17 +54,9 @@ public struct RunsClusters: TestTrait, SuiteTrait, TestScoping {
     await UsesRealTime.slots.withSlot {}
     try await Self.slots.withSlot(isFirstInLine: isFirstInLine) {
       try await withTaskExecutorPreference(OwnThreadExecutor()) {
-        try await timing(test) { try await Self.failingOnCrashes(function) }
+        try await timing(test) { try await FailsOnCrashes.run(function) }
       }
     }
-  }
-
-  public static func failingOnCrashes(_ body: () async throws -> Void) async throws {
-    let crashes = CrashLog()
-    defer {
-      for crash in crashes.unexpected { Issue.record("\(crash)") }
-    }
-    try await CrashLog.$current.withValue(crashes, operation: body)
   }
 }
 

@@ -58,8 +58,10 @@ struct RehearseCommand: AsyncParsableCommand {
 
   func run() async throws {
     do {
-      let report = try await rehearse(try readFile())
-      if !report.isAsPredicted { throw ExitCode.failure }
+      let crashes = CrashLog()
+      let report = try await CrashLog.$current.withValue(crashes) { try await rehearse(try readFile()) }
+      for crash in crashes.unexpected { Terminal.writeToStandardError(crash) }
+      if !report.isAsPredicted || !crashes.unexpected.isEmpty { throw ExitCode.failure }
     } catch is CancellationError {
       Terminal.report("interrupted: everything was removed")
       throw ExitCode(130)
@@ -81,7 +83,7 @@ struct RehearseCommand: AsyncParsableCommand {
       return router.name
     }
     let executable = try vipd.map(Files.absolutePath) ?? Programs.beside("vipd")
-    // Not the file itself: standard input cannot be read twice, and the nodes have no Docker to ask for the managers of a Swarm.
+    // Not the file itself: standard input cannot be read twice.
     let daemon = DaemonUnderTest.vipd(file: configuration.withoutHooks.fileText, executable: executable)
     let progress = RehearsalProgress(text, leavesStandardOutput: json)
     var run = RehearsalRun(configuration, daemon: daemon) { progress.tell($0) }

@@ -65,7 +65,7 @@ struct CrashTests {
   @Test("A crash that a test has not declared fails that test, even if the host has died since")
   func undeclaredCrash() async throws {
     try await withKnownIssue {
-      try await RunsClusters.failingOnCrashes {
+      try await FailsOnCrashes.run {
         try await Cluster.with(ClusterFile(), on: .lan(nodes: 1)) { cluster in
           try await cluster.holder(is: "n1")
           try cluster.daemon("n1").send(SIGBUS)
@@ -87,6 +87,7 @@ struct CrashTests {
       try cluster.start("n1")
       let standby = try cluster.start("n2", executable: script)
       try await cluster.holder(is: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "n2, ready")
       try cluster["n2"].perform("pkill --oldest --exact vipd")
       // The holder tells the standby about each new connection, in an encrypted list.
       var connections: [EchoConnection] = []

@@ -134,6 +134,7 @@ extension Testbed {
 
   /// Cuts the power: first the link, then all processes. Otherwise the kernel could still answer for the host.
   public func killHost(_ node: TestbedNode) throws(TestbedError) {
+    node.scanServiceLogs()
     // Links go down one after another. The daemon must not notice the first, and hand over through another one.
     let ports = try node.ports()
     let silenceOthers = ports.dropFirst().map { "link set \($0) nomaster" }

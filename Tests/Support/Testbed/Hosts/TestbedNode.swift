@@ -116,7 +116,7 @@ public final class TestbedNode: Sendable {
     state.withLock { $0.ends.after.append(remove) }
   }
 
-  /// Registers a shell command that prints more logs for the ``CrashLog``. It runs when the test bed is closed.
+  /// Registers a shell command that prints more logs for the ``CrashLog``. It runs before the host loses power.
   public func addLogCommand(_ command: String) { state.withLock { _ = $0.logCommands.insert(command) } }
 
   func scanServiceLogs() {
