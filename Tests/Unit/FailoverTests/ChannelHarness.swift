@@ -18,7 +18,7 @@ struct ChannelHarness {
   /// All envelopes that were sent.
   private(set) var sent: [(host: Int, envelope: OutgoingEnvelope)] = []
   /// Changes what a host sends.
-  var rewrite: (_ host: Int, [UInt8]) -> [UInt8] = { _, bytes in bytes }
+  var rewrite: @Sendable (_ host: Int, [UInt8]) -> [UInt8] = { _, bytes in bytes }
   private var waiting: [(host: Int, envelope: ReceivedEnvelope)] = []
   private var starts: UInt64 = 0
 
@@ -86,10 +86,17 @@ struct ChannelHarness {
     tell(host, .interfaces(interfaces))
   }
 
+  private var nextDeadline: Instant? { hosts.compactMap { $0.node?.nextDeadline }.min() }
+
   mutating func run(for duration: Duration) {
     let end = now + duration
     while now < end {
+      // Time passes in steps of 1 ms. Steps in which nothing is due are skipped, because asking the nodes is slow.
       now = now + .milliseconds(1)
+      if waiting.isEmpty, now < end {
+        let idleUntil = min(nextDeadline ?? end, end)
+        while now < idleUntil { now = now + .milliseconds(1) }
+      }
       for (host, envelope) in exchange(&waiting, with: []) { deliver(envelope, to: host) }
       for host in hosts.indices where hosts[host].node?.nextDeadline.map({ $0 <= now }) == true {
         tell(host, .deadline)
