@@ -295,6 +295,78 @@ struct ChannelTests {
     #expect(passed < 3000 && harness.believes(1, 0) && !harness.isActive(1))
   }
 
+  @Test(
+    "A flood with an unknown key closes its path to such envelopes for a while", arguments: [(100, false), (101, true)])
+  func unknownKeyFlood(count: Int, closesPath: Bool) throws {
+    var harness = Harness.pair()
+    var bytes = try #require(harness.sent.last { $0.host == 0 }).envelope.bytes
+    bytes[0] ^= 1
+    let forged = ReceivedEnvelope(bytes, from: .udp, interfaceIndex: Harness.inner)
+    for _ in 0..<count { harness.deliver(forged, to: 1) }
+    #expect(harness.hosts[1].filter?.passes(forged) == !closesPath)
+    harness.run(for: .seconds(2))
+    #expect(harness.hosts[1].filter?.passes(forged) == true)
+  }
+
+  @Test(
+    "At most eight unknown hosts with the key are accepted, and none that has a virtual address",
+    arguments: [(Array(3...11), 8), ([39], 0)] as [([Int], Int)])
+  func unknownHostLimit(numbers: [Int], accepted: Int) throws {
+    var harness = Harness()
+    var file = Harness.file(of: 1)
+    file.families[0].addresses = [virtual("10.0.0.39/24")]
+    harness.start(file)
+    for number in numbers {
+      var unknown = Harness.file(of: 2)
+      unknown.families[0].localAddress = ip("10.0.0.\(number)")
+      harness.start(unknown)
+    }
+    harness.run(for: .milliseconds(20))
+    let members = try #require(harness.hosts[0].node).members
+    #expect(members.filter { !$0.isConfigured }.count == accepted)
+  }
+
+  @Test("A member's report counts only in a virtual router that lists the member", arguments: [true, false])
+  func unlistedMember(isListed: Bool) throws {
+    var harness = Harness.pair()
+    var other = configuration(name: "other", vrid: vrid(13))
+    other.families = Harness.file(of: 1).families
+    other.families[0].addresses = [virtual("10.0.0.40/24")]
+    harness.tell(0, .reconfigure([Harness.file(of: 1, among: isListed ? [1, 2, 3] : [1, 3]), other]))
+    harness.run(for: .seconds(1))
+    let router = try #require(harness.hosts[0].node?.routers[vrid(12)])
+    #expect((router.members["n2"] != nil) == isListed)
+  }
+
+  @Test("A replayed request gets a response only while its sender is silent", arguments: [(0, false), (3, true)])
+  func replayedRequest(silentSeconds: Int, getsResponse: Bool) throws {
+    var harness = Harness()
+    for number in 1...2 { harness.start(Harness.file(of: number)) }
+    harness.run(for: .milliseconds(100))
+    let request = try #require(harness.sent.first { $0.host == 0 }).envelope.bytes
+    var members = try #require(harness.hosts[1].node).members
+    let replay = ReceivedEnvelope(request, from: .udp, interfaceIndex: Harness.inner)
+    switch members.receive(replay, at: harness.now + .seconds(silentSeconds))?.content {
+    case .unprovenRequest: #expect(getsResponse)
+    case .outdated: #expect(!getsResponse)
+    case .hello, nil: Issue.record("the replay was not recognized")
+    }
+  }
+
+  @Test("A standby's claim to the address is a conflict, until that member reports that it has yielded")
+  func claimOfStandby() throws {
+    var harness = Harness.pair()
+    let hardware = try #require(harness.hosts[1].node?.host.interfaces[1].hardwareAddress)
+    // The virtual address, 203.0.113.9.
+    let announcement = GratuitousARP(address: IPv4Address(rawValue: 0xcb00_7109), hardwareAddress: hardware)
+    harness.tell(0, .frame(ReceivedFrame(bytes: announcement.frame, interfaceIndex: Harness.outer)))
+    let holder = try #require(harness.hosts[0].node)
+    var claims = holder.claims
+    #expect(claims.sorted(holder.members).map(\.claim.node) == ["n2"])
+    claims.forget(of: holder.members[0])
+    #expect(claims.sorted(holder.members).isEmpty)
+  }
+
   @Test("A member's interval never sets a longer timer than this node's file")
   func longInterval() {
     var harness = Harness()

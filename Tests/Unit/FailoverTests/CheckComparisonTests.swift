@@ -97,6 +97,14 @@ struct CheckComparisonTests {
     harness.poll(0, passes: false)
     #expect(harness.hosts[0].node?.routers[0].isFailureShared == false)
   }
+
+  @Test("Only a polled check must run again to be fresh", arguments: [true, false])
+  func freshWithoutPoll(isPolled: Bool) {
+    let poll = TrackerResult.Poll(hasPassed: true, begin: at(.zero), timeout: .seconds(1))
+    let result = TrackerResult(isUp: true, poll: isPolled ? poll : nil)
+    let health = RawHealth(of: [TrackerWeight(tracker: "proxy", weight: -60)], results: ["proxy": result])
+    #expect(health.isFresh(since: at(.seconds(1))) == !isPolled)
+  }
 }
 
 extension ChannelHarness {

@@ -123,6 +123,52 @@ struct ElectionTests {
     #expect(harness.role == (priority == 0 ? .initialize : .backup))
   }
 
+  @Test(
+    "Handover rule: during the transfer, the advertised priority may fall, but not rise",
+    arguments: [(30, 30), (100, 50)] as [(UInt8, UInt8)])
+  func priorityInTransfer(new: UInt8, advertised: UInt8) {
+    var harness = leavingHolder(priority: 50, because: nil)
+    _ = harness.hello(90, at: 1210) { $0.report.isReady = true }
+    harness.conditions.fitness = Fitness(priority: new, penalty: 100 - new)
+    #expect(harness.update(at: 2210).last == .advertise(.contending(priority(advertised))))
+    #expect(harness.election.request(to: address("high")) == .takeOver)
+  }
+
+  @Test(
+    "Handover rule: a third router ends the transfer only if it wins the election",
+    arguments: [(40, .active), (60, .backup)] as [(UInt8, StateName)])
+  func thirdRouterInTransfer(priority: UInt8, role: StateName) {
+    var harness = leavingHolder(priority: 50, because: nil)
+    _ = harness.hello(90, at: 1210) { $0.report.isReady = true }
+    harness.conditions.members.removeAll { $0.node == "low" }
+    _ = harness.hear(priority, from: "low", at: 1220)
+    #expect(harness.role == role)
+  }
+
+  @Test(
+    "Handover rule: without members, a holder hands over only to a better plain peer",
+    arguments: [(51, .plainVRRP), (50, nil)] as [(UInt8, Successor?)])
+  func onlyPlainPeer(priority: UInt8, successor: Successor?) {
+    var harness = Harness(as: .active)
+    harness.conditions.bestPlainPeer = priority
+    harness.conditions.fitness = Fitness(priority: 50, penalty: 50)
+    _ = harness.update(at: 1200)
+    #expect(harness.election.phase.handover?.successor == successor)
+  }
+
+  @Test("Handover rule: a standby declines a request if a plain peer has already taken over", arguments: [true, false])
+  func requestBesidePlainPeer(hasTakenOver: Bool) {
+    var harness = Harness(as: .backup)
+    harness.conditions.bestPlainPeer = 150
+    if hasTakenOver { _ = harness.hear(150, from: "low", at: 1000) }
+    _ = harness.hello(80, penalty: 120, at: 1100) { member in
+      member.report.isHolder = true
+      member.report.request = .takeOver
+      member.report.silence = .milliseconds(200)
+    }
+    #expect(harness.role == (hasTakenOver ? .backup : .active))
+  }
+
   @Test("Handover rule: after a fault, the next candidate replaces a successor that is not ready")
   func unreadySuccessor() {
     var harness = leavingHolder(priority: 50, because: nil)

@@ -1,6 +1,7 @@
 import Failover
 import NetworkTypes
 import ProtocolFixtures
+import RouterTypes
 import Status
 import Testing
 import VRRP
@@ -96,5 +97,20 @@ struct HoldingTests {
     let response = node.handle(.frame(claim("10.0.0.39")), at: at(.milliseconds(20_060)))
     #expect(node.states == [.active])
     #expect(response.contains(where: isAnnouncement) == !isHandingOver)
+  }
+
+  @Test("The last node to stop leaves only those routes that end with the lease")
+  func routesAfterStop() {
+    var file = configuration(isLeased: true)
+    let expiring = Route(to: InterfaceAddress(host: ip("2001:db8::1")))
+    file.routes = [Route(to: InterfaceAddress(host: ip("198.51.100.1"))), expiring]
+    var node = TestNode.started([file])
+    _ = node.handle(.deadline, at: at(.seconds(4)))
+    _ = node.handle(.stop, at: at(.seconds(4)))
+    var routes: [Route] = []
+    for case .kernel(.want(let desired)) in node.handle(.deadline, at: at(.milliseconds(5100))) {
+      routes = desired.holdings.flatMap(\.routes)
+    }
+    #expect(routes == [expiring])
   }
 }

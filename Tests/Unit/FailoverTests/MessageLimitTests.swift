@@ -33,4 +33,11 @@ struct MessageLimitTests {
     let failure = node.handle(.notSent(vrid(12), .ipv4, reason: "sending failed", isTotal: true), at: now)
     #expect(warnings(failure) == ["sending failed"])
   }
+
+  @Test("A repeated message returns after a minute, with the number of suppressed ones")
+  func suppressedCount() {
+    var limiter = LogRateLimiter<String>()
+    let messages = [0, 1, 59, 60, 120].map { limiter.message("failed", at: at(.seconds($0))) }
+    #expect(messages == ["failed", nil, nil, "failed (2 more times since last logged)", "failed"])
+  }
 }

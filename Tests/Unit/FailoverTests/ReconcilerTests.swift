@@ -157,4 +157,42 @@ struct ReconcilerTests {
       ["10.0.0.39", "10.0.0.40"].map { Announcement(address: ip($0), interfaceIndex: 1) }, on: &harness.kernel)
     #expect(harness.kernel.calls == ["announce 10.0.0.39 at 02:00:00:00:00:07"])
   }
+
+  @Test(
+    "An admin's copy is removed before its adoption only if its prefix differs, and there is time for a lease",
+    arguments: [
+      (24, 2900, ["install 10.0.0.39/24 for 2"]),
+      (32, 2900, ["remove 10.0.0.39/32", "install 10.0.0.39/24 for 2"]),
+      (32, 900, []),
+    ] as [(Int, Int, [String])])
+  func adoption(prefixLength: Int, end: Int, calls: [String]) {
+    var harness = Harness([HeldAddress(address: virtual("10.0.0.39/\(prefixLength)").address, isOurs: false)])
+    let place = AddressPlacement(address: held(39).address, interfaceIndex: 1)
+    var desired = DesiredState()
+    desired.holdings = [DesiredState.Holding(vrid: vrid(39), places: [place], end: at(.milliseconds(end)))]
+    desired.holdings[0].adopts = true
+    _ = harness.reconciler.reconcile(desired, on: &harness.kernel)
+    #expect(harness.kernel.calls == calls)
+  }
+
+  @Test(
+    "A route is not installed after its holding has ended",
+    arguments: [(nil, true), (6, true), (4, false)] as [(Int?, Bool)])
+  func lateRoute(end: Int?, isInstalled: Bool) {
+    var harness = Harness()
+    harness.kernel.now = at(.seconds(5))
+    var desired = DesiredState()
+    desired.holdings = [DesiredState.Holding(vrid: vrid(39), places: [], end: end.map { at(.seconds($0)) })]
+    desired.holdings[0].routes = [Route(to: InterfaceAddress(host: ip("198.51.100.1")))]
+    _ = harness.reconciler.reconcile(desired, on: &harness.kernel)
+    #expect(harness.kernel.calls == (isInstalled ? ["routes −0 +1"] : []))
+  }
+
+  @Test("An interface that is gone does not prevent the other announcements")
+  func missingInterface() {
+    var harness = Harness([held(39)])
+    harness.reconciler.announce(
+      [2, 1].map { Announcement(address: ip("10.0.0.39"), interfaceIndex: $0) }, on: &harness.kernel)
+    #expect(harness.kernel.calls == ["announce 10.0.0.39 at 02:00:00:00:00:01"])
+  }
 }

@@ -86,4 +86,16 @@ struct SignatureTests {
     #expect(
       !SignatureSequence(rawValue: 0).isReplay(after: .init(rawValue: .max), at: clock, window: nil), "it wraps around")
   }
+
+  @Test("A trailer without a whole header before it is refused")
+  func shortPayload() {
+    let short = Array(payload(Self.vectors[0].2).suffix(30))
+    #expect(throws: DiscardReason.signature) { try verify(short, from: "198.51.100.10", at: 0) }
+  }
+
+  @Test("A hexadecimal key has only hexadecimal digits", arguments: [("0f", 33), ("0g", nil)] as [(String, Int?)])
+  func hexadecimalKey(lastByte: String, length: Int?) {
+    let text = "hex:" + String(repeating: "5a", count: 32) + lastByte
+    #expect(Signing.Key(id: 1, text: text.utf8)?.bytes.count == length)
+  }
 }

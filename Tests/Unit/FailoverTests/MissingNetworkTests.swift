@@ -1,0 +1,84 @@
+import NetworkTypes
+import ProtocolFixtures
+import RouterTypes
+import Testing
+import VRRP
+
+@testable import Failover
+
+@Suite("A host that can serve only some addresses")
+struct MissingNetworkTests {
+  @Test("An IPv6 address is left out if IPv6 is disabled on its interface", arguments: [true, false])
+  func disabledIPv6(isDisabled: Bool) throws {
+    var file = configuration(families: [.ipv4, .ipv6])
+    let address = virtual("fd01::39/64", on: "eth1")
+    file.families[1].addresses = [virtual("fe80::39/64"), address]
+    var interfaces = TestNode([file]).interfaces
+    for index in interfaces.indices { interfaces[index].addresses.removeAll { $0.ip == ip("fd00::2") } }
+    if isDisabled { interfaces[1].addresses.removeAll { $0.ip.family == .ipv6 } }
+
+    let placement = try Placement(of: file, on: interfaces)
+    #expect(placement.addressInterfaces[address]?.name == (isDisabled ? nil : "eth1"))
+    #expect(placement.familyFailure == (isDisabled ? .addressNotHeld("fd00::2") : nil))
+  }
+
+  @Test("A missing network is named, and stops the node once only a link-local address is left")
+  func lastNetwork() throws {
+    let file = configuration(families: [.ipv4, .ipv6])
+    var placement = try Placement(of: file, on: TestNode([file]).interfaces)
+    try placement.remove(virtual("10.0.0.39/24"), of: file)
+    #expect(
+      placement.missingNetwork(of: file) == "10.0.0.39/24: no interface of this host is in the network of 10.0.0.39/24")
+    #expect(throws: ParticipationBlocker.networkMissing("10.0.0.39/24")) {
+      try placement.remove(virtual("fd00::39/64"), of: file)
+    }
+  }
+
+  @Test("A holder without IPv6 assumes that a plain peer has both families", arguments: [true, false])
+  func plainPeer(isUp: Bool) {
+    var node = TestNode.started([configuration(families: [.ipv4, .ipv6], healthy: ["high": 90])])
+    _ = node.change(at: at(.zero)) { interfaces in
+      for index in interfaces.indices { interfaces[index].addresses.removeAll { $0.ip.family == .ipv6 } }
+    }
+    for second in 1...8 {
+      _ = node.handle(.deadline, at: at(.seconds(second)))
+      if isUp { _ = node.handle(.frame(claim("10.0.0.3")), at: at(.seconds(second))) }
+    }
+    #expect(node.node.routers[0].participation.fitness.priority == (isUp ? 1 : 100))
+  }
+
+  @Test(
+    "A standby probes for a link-local address only if there is no other",
+    arguments: [["fe80::39"], ["fe80::39", "fd00::39"]])
+  func probeTarget(addresses: [String]) {
+    let file = configuration(families: [.ipv6], addresses: addresses.map { "\($0)/64" })
+    let targets = TestNode.started([file]).node.routers[0].binding.probeTargets(for: file)
+    #expect(targets.map(\.address) == addresses.suffix(1).map(ip))
+  }
+
+  @Test(
+    "An address follows its network to another interface, and VRRP's interface needs no name",
+    arguments: [("10.0.0.2/24", nil), ("10.0.5.2/24", "eth1")] as [(String, String?)])
+  func movedNetwork(otherAddress: String, interface: String?) {
+    var file = configuration()
+    file.families[0].addresses = [virtual("203.0.113.9/28", on: "eth7")]
+    var interfaces = TestNode([file]).interfaces
+    interfaces[1].addresses = [otherAddress, "203.0.113.2/28"].map {
+      HeldAddress(address: virtual($0).address, isOurs: false)
+    }
+    #expect(file.locatingAddresses(except: [], on: interfaces).addresses.map(\.interface) == [interface])
+  }
+
+  @Test(
+    "Without a source address, a node probes only for virtual IPv6 addresses",
+    arguments: [("fd00::39", true), ("fd00::2", false), ("fd00::1", false)])
+  func anonymousProbe(address: String, isSent: Bool) throws {
+    var test = TestNode.started([configuration(families: [.ipv6])])
+    _ = test.change(at: at(.zero)) { $0[1].addresses = [] }
+    let watched = try #require(WatchedAddress(ip(address), on: test.interfaces[1]))
+    var outbox = Outbox()
+    AddressClaims.sendProbes(for: [watched], test.node.routers, test.node.members, test.node.host, &outbox)
+    let probes = outbox.takeDirectives()
+    #expect(probes.count == (isSent ? 1 : 0))
+  }
+}
