@@ -78,4 +78,38 @@ struct IgnoredInputTests {
     }
     #expect(harness.isActive(1) == !isHostUp)
   }
+
+  @Test("Unanswered probes prove that a lease has ended only if the holder's host replies", arguments: [true, false])
+  func unansweredLeaseProbes(hasHostReplied: Bool) {
+    var probe = HolderProbe(since: at(.zero), interval: every(100), version: .v3, isLeased: true)
+    let spacing = Duration.milliseconds(10)
+    var now = at(.seconds(3))
+    for _ in 1...5 {
+      now = now + spacing
+      _ = probe.recordProbe(hostRepliedAt: hasHostReplied ? now : nil, spacing: spacing, rank: 0, at: now)
+    }
+    #expect(probe.permission(skewTime: .zero, at: now) == (hasHostReplied ? .atOnce : .wait))
+  }
+
+  @Test(
+    "A running takeover script gives the trackers no grace period if no hooks are configured",
+    arguments: [nil, .seconds(20)] as [Duration?])
+  func unconfiguredTakeoverScript(hookTimeout: Duration?) {
+    var file = configuration(trackers: [TrackerWeight(tracker: "proxy", weight: -10)])
+    file.hookTimeout = hookTimeout
+    var node = TestNode.started([file])
+    var progress = HookProgress.running
+    progress.isTakeoverScriptRunning = true
+    _ = node.handle(.hooks(vrid(12), progress), at: at(.zero))
+    #expect(node.node.conditions.takeoverScripts["proxy"] == hookTimeout)
+  }
+
+  @Test("An address on another interface is not a foreign copy if vipd installed it", arguments: [true, false])
+  func copyOnOtherInterface(isOurs: Bool) {
+    var interfaces = TestNode([]).interfaces
+    interfaces[1].addresses = [HeldAddress(address: virtual("10.0.0.39/24").address, isOurs: isOurs)]
+    let table = AddressTable(interfaces)
+    #expect(table.foreignCopy(of: ip("10.0.0.39"), besides: interfaces[0].index) == (isOurs ? nil : "eth1"))
+    #expect(table.foreignCopy(of: ip("10.0.0.39"), besides: interfaces[1].index) == nil)
+  }
 }

@@ -81,4 +81,13 @@ struct MissingNetworkTests {
     let probes = outbox.takeDirectives()
     #expect(probes.count == (isSent ? 1 : 0))
   }
+
+  @Test("A removed virtual router is kept for its handover, unless its link is down", arguments: [true, false])
+  func removalWithoutLink(isUp: Bool) {
+    var test = TestNode([configuration(priority: 255).on("eth0")])
+    _ = test.setLink("eth0", isUp: isUp, at: at(.zero))
+    _ = test.start(at: at(.zero))
+    let kept = test.node.routers.matching([], test.node.conditions, at: at(.zero))
+    #expect(kept.map(\.setup.isRemoved) == (isUp ? [true] : []))
+  }
 }

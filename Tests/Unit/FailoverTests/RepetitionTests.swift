@@ -1,4 +1,5 @@
 import NetworkTypes
+import Peers
 import ProtocolFixtures
 import RouterTypes
 import Testing
@@ -76,5 +77,38 @@ struct RepetitionTests {
       vrid(12), includesAllScripts: true, reason: "an address was installed again")
     #expect(directives.contains(.daemon(repetition)))
     #expect(directives.contains(.connections(.contested(vrid(12)))) == hasExpired)
+  }
+
+  @Test("A repair does not repeat hooks that are still waiting for the addresses")
+  func repairBeforeHooks() {
+    var node = TestNode([configuration(priority: 255)])
+    node.isHanging = true
+    _ = node.start(at: at(.zero))
+    var report = KernelReport(number: 0)
+    report.installed = [vrid(12)]
+    report.outcomes[vrid(12)] = KernelReport.Outcome(repair: .removed([virtual("10.0.0.39/24").address]))
+    let directives = node.handle(.confirmed(report), at: at(.zero))
+    #expect(directives.contains { if case .kernel(.announce) = $0 { true } else { false } })
+    #expect(!directives.contains { if case .daemon(.repeatHooks) = $0 { true } else { false } })
+  }
+
+  @Test("Hellos may be sent up to 150 ms early, except for the first ones")
+  func earlyHellos() {
+    var schedule = HelloSchedule()
+    schedule.setRunning(true, at: at(.seconds(1)))
+    let kinds = [999, 1000, 1850, 1851].map { schedule.takeIfDue(at: at(.milliseconds($0))) }
+    #expect(kinds == [nil, .statements, nil, .statements])
+  }
+
+  @Test("A member's envelopes cause at most one probe in 5 ms, until its hardware address is known")
+  func hardwareAddressProbes() throws {
+    var members = TestNode.started([configuration()]).node.members
+    let counts = [1000, 1004, 1005].map { members.claimDueProbe(for: 0, at: at(.milliseconds($0))).count }
+    #expect(counts == [1, 0, 1])
+
+    let hardware = try #require(MACAddress(bytes: [2, 0, 0, 0, 0, 9]))
+    _ = members.recordProbeReply(from: hardware, for: 0, at: at(.seconds(2)))
+    let probed = members.claimDueProbe(for: 0, at: at(.seconds(2)))
+    #expect(probed.isEmpty)
   }
 }

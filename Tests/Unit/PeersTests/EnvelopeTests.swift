@@ -187,4 +187,27 @@ struct EnvelopeTests {
       sealed[sealed.count - 1] ^= 1
     }
   }
+
+  @Test("A truncated envelope is invalid, and does not suggest a different cluster key", arguments: [true, false])
+  func truncatedWithUnknownKey(isTruncated: Bool) {
+    var inbox = Inbox()
+    let sealed = Envelope.seal([1], from: Self.sender, with: Self.key)
+    let bytes = isTruncated ? Array(sealed.prefix(16)) : sealed
+    switch inbox.open(ReceivedEnvelope(bytes, from: .udp, interfaceIndex: 2), at: at(.zero)) {
+    case .invalid: #expect(isTruncated)
+    case .unknownKey: #expect(!isTruncated)
+    case .authentic: Issue.record("the message was delivered")
+    }
+    #expect(inbox.rejected == 1)
+  }
+
+  @Test("A frame shows a member's hardware address only for the network on which it arrived")
+  func hardwareAddressPerNetwork() throws {
+    let hardware = try #require(MACAddress(bytes: [2, 0, 0, 0, 0, 9]))
+    let frame = ReceivedEnvelope([], from: .ethernet(hardware), interfaceIndex: 2)
+    var paths = MemberPaths()
+    _ = paths.record(PeerMessage.Stamp(incarnation: 1, microseconds: 2), in: frame, at: at(.zero))
+    #expect(paths.hardwareAddress(on: 2) == hardware)
+    #expect(paths.hardwareAddress(on: 3) == nil)
+  }
 }
