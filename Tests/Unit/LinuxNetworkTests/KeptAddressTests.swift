@@ -9,8 +9,10 @@ import Testing
   @Test("The local route of a kept IPv6 address is removed, even if the kernel adds it late")
   func lateLocalRoute() throws {
     let namespace = try TestNamespace()
-    let backlog = (1...1200).map { "address add fd99::\($0)/128 dev busy" }
-    try namespace.ipBatch(["link add busy type veth peer name peer", "link set peer up"] + backlog)
+    let backlog = (1...1800).map { "address add fd99::\($0)/128 dev busy" }
+    try namespace.ipBatch(["link add busy type veth peer name peer", "link set peer up", "link set busy up"] + backlog)
+    try namespace.inside { try writeFile("/proc/sys/net/ipv6/conf/busy/keep_addr_on_down", "1") }
+    try namespace.ip("link set busy down")
     let host = try namespace.inside { try LinuxHost() }
     let connections = try namespace.inside { try ConnectionHost(cluster: "test", lists: host.connectionSockets) }
     let interface = try #require(host.interfaces().first { $0.name == "peer" })
