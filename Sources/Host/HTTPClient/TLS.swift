@@ -258,7 +258,7 @@ extension ConnectionFailure {
     switch CInt(verdict) {
     case X509_V_OK:
       let reason = ERR_reason_error_string(ERR_peek_error()).map { String(cString: $0) }
-      return ConnectionFailure(tlsError: "\(reason ?? "the peer closed the session")")
+      return ConnectionFailure(tlsError: reason ?? "the peer closed the session")
     case X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH:
       return ConnectionFailure(tlsError: "the certificate is not for \(peer ?? "this host")")
     default:
