@@ -120,6 +120,18 @@ struct BootedHost: Sendable {
     try must("sh", "-c", "chown vipd /etc/vipd/key && chmod 600 /etc/vipd/key")
   }
 
+  /// Starts stand-ins for Traefik and dockerd, with which the README's health checks pass. The host must share `stub`.
+  func startSwarmStandIns() async throws {
+    for port: UInt16 in [80, 443] { try await node.startHTTPService(port: port) }
+    try write(EngineState().text, to: "/run/engine/state")
+    try must("groupadd", "--force", "docker")
+    // The stub closes each connection, which on a socket named docker.sock would mean that dockerd is stopping.
+    try must("ln", "-s", "/run/engine.sock", "/run/docker.sock")
+    try must(
+      "systemd-run", Programs.beside("stub"), "engine", "--socket", "/run/engine.sock", "--state",
+      "/run/engine/state")
+  }
+
   func exists(_ path: String) throws -> Bool { try run("test", "-e", path).status.isSuccess }
 
   /// A property of vipd's unit.

@@ -148,14 +148,7 @@ struct BootedHostsTests {
       var hosts: [BootedHost] = []
       for node in testbed.nodes {
         let host = try await BootedHost.boot(on: node, sharing: [Programs.beside("stub")])
-        for port: UInt16 in [80, 443] { try await node.startHTTPService(port: port) }
-        try host.write(EngineState().text, to: "/run/engine/state")
-        try host.must("groupadd", "--force", "docker")
-        // The stub closes each connection, which on a socket named docker.sock would mean that dockerd is stopping.
-        try host.must("ln", "-s", "/run/engine.sock", "/run/docker.sock")
-        try host.must(
-          "systemd-run", Programs.beside("stub"), "engine", "--socket", "/run/engine.sock", "--state",
-          "/run/engine/state")
+        try await host.startSwarmStandIns()
         try host.must("sh", "-c", command("apt-get install"))
         hosts.append(host)
       }

@@ -1,0 +1,138 @@
+import FoundationEssentials
+import Repository
+import Status
+import TestTraits
+import Testbed
+import Testing
+
+@testable import ClusterSupport
+
+/// Upgrades three hosts from the package of the previous version, and downgrades them again. They run `swarm.yaml`.
+///
+/// A clone lacks that package, so this suite runs only if it is named:
+///
+///     VIPD_PREVIOUS_PACKAGE=/root/vipd_0.8.0_amd64.deb Tests/run integration UpgradeTests
+@Suite("Upgrades from the previous version's package", .secondTier, .failsOnCrashes, .serialized)
+struct UpgradeTests {
+  private static let address = "10.0.10.39"
+  private static let withdrawnLine = "spread: true\n"
+
+  private let previousPackage: String
+  private let currentPackage: String
+  private let file: String
+
+  init() throws {
+    previousPackage = try #require(
+      ProcessInfo.processInfo.environment["VIPD_PREVIOUS_PACKAGE"],
+      "set VIPD_PREVIOUS_PACKAGE to the absolute path of the previous version's .deb")
+    currentPackage = try Packages.find(".deb")
+    file = try String(contentsOfFile: "\(Repository.root)/Packaging/examples/swarm.yaml", encoding: .utf8)
+      .replacing("192.168.20", with: "10.0.10")
+      .replacing("name: swarm", with: "name: n")
+  }
+
+  @Test("An upgrade and a downgrade move no address, and nodes of both versions hand over to each other")
+  func oneNodeAtATime() async throws {
+    let responders = try await withClients(of: file) { hosts in
+      for package in [currentPackage, previousPackage] {
+        try await replaceVersion(on: hosts[0], with: package, in: hosts)
+        try hosts[0].must("vipctl", "drain")
+        try hosts[0].must("vipctl", "resume")
+        try await waitUntilSettled(hosts)
+        for standby in hosts.dropFirst() { try await replaceVersion(on: standby, with: package, in: hosts) }
+      }
+    }
+    #expect(responders == ["n1", "n2", "n1", "n2", "n1"])
+  }
+
+  @Test("With a withdrawn key, the old vipd keeps running until the file is corrected", arguments: [false, true])
+  func withdrawnKey(reloadsBeforeRestart: Bool) async throws {
+    let responders = try await withClients(of: file + Self.withdrawnLine) { hosts in
+      for host in hosts {
+        let pid = try host.unit("MainPID")
+        let output = try install(currentPackage, on: host)
+        #expect(output.contains("the old version is still running, because the new one rejects"), "\(output)")
+        #expect(try host.run("vipctl", "check").output.contains("was withdrawn"))
+        try await waitUntilSettled(hosts)
+        #expect(try host.unit("MainPID") == pid)
+      }
+      // The new vipctl controls the old vipd.
+      try hosts[0].must("vipctl", "move", "n2")
+      try hosts[1].must("vipctl", "resume")
+      try await waitUntilSettled(hosts)
+
+      for host in hosts {
+        try host.write(file, to: "/etc/vipd/vipd.yaml")
+        if reloadsBeforeRestart { try host.must("vipctl", "reload") }
+        try host.must("sh", "-c", "vipctl check && systemctl restart vipd")
+        #expect(try host.status().version == installedVersion(on: host))
+        try await waitUntilSettled(hosts)
+      }
+    }
+    // A holder that restarts with a changed file hands over first.
+    let movesOfRestart = reloadsBeforeRestart ? [] : ["n2", "n1"]
+    #expect(responders == ["n1", "n2", "n1"] + movesOfRestart)
+  }
+
+  /// Runs `body` on hosts with the previous version, and expects that no request fails and no open connection breaks.
+  ///
+  /// - Returns: The nodes that have answered, in that order.
+  private func withClients(of file: String, _ body: ([BootedHost]) async throws -> Void) async throws -> [String] {
+    try await Testbed.with { testbed in
+      var hosts: [BootedHost] = []
+      for node in testbed.nodes { hosts.append(try await startPreviousVersion(on: node, with: file)) }
+      try await waitUntilSettled(hosts)
+
+      let open = try testbed.client.converse(with: Self.address, count: 10)
+      let client = try TrafficClient(
+        from: testbed.client, to: Self.address, period: .milliseconds(20), deadline: .seconds(10))
+      try await client.waitForAnswer(from: "n1", for: .milliseconds(200), within: .seconds(60))
+      try await body(hosts)
+      let record = client.stop()
+
+      print("\(record.answered) requests; longest outage: \(record.longestOutage(since: record.startedAt))")
+      let journal = try hosts[0].journal()
+      #expect(record.failures == [:], "\(journal)")
+      #expect(open.allSatisfy { $0.isWhole }, "\(journal)")
+      return record.responders
+    }
+  }
+
+  private func startPreviousVersion(on node: TestbedNode, with file: String) async throws -> BootedHost {
+    let host = try await BootedHost.boot(on: node, sharing: [Programs.beside("stub"), previousPackage, currentPackage])
+    try await host.startSwarmStandIns()
+    try node.startEchoService()
+    try install(previousPackage, on: host)
+    try host.write(file, to: "/etc/vipd/vipd.yaml")
+    try host.installKey()
+    try host.must("systemctl", "start", "vipd")
+    return host
+  }
+
+  private func replaceVersion(on host: BootedHost, with package: String, in hosts: [BootedHost]) async throws {
+    let oldVersion = try host.status().version
+    let output = try install(package, on: host)
+    try #require(try installedVersion(on: host) != oldVersion, "both packages have the same version")
+    #expect(try host.status().version == installedVersion(on: host), "\(output)")
+    try await waitUntilSettled(hosts)
+    #expect(try host.unit("NRestarts") == "0")
+  }
+
+  @discardableResult
+  private func install(_ package: String, on host: BootedHost) throws -> String {
+    try host.must("apt-get", "install", "--yes", "--allow-downgrades", package)
+  }
+
+  private func installedVersion(on host: BootedHost) throws -> String {
+    try host.must("dpkg-query", "--show", "--showformat", "${Version}", "vipd")
+  }
+
+  private func waitUntilSettled(_ hosts: [BootedHost]) async throws {
+    for host in hosts {
+      try await eventually(within: .seconds(60), "\(host.name) reports a reachable n1, and a ready successor") {
+        guard let address = try host.status().summary?.addresses.first else { return false }
+        return address.holders == ["n1"] && address.state == .reachable && address.isReady
+      }
+    }
+  }
+}
