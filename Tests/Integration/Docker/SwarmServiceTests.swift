@@ -127,10 +127,16 @@ struct SwarmServiceTests {
     }
   }
 
-  /// Deploys an edited cluster file with the tutorial's command.
+  /// Deploys an edited cluster file, a new image tag, and a secret with a second key, with the tutorial's command.
   private func updateStack(_ swarm: SwarmHosts, from file: String) async throws {
     try swarm.testbed["n1"].write(
       file.replacing("vrid: 12,", with: "vrid: 12, interval: 2s,"), toRun: "stack/vipd.yaml")
+    for node in ["n1", "n2"] { try swarm.run("docker tag vipd vipd:next", on: node) }
+    let keys = "\(TestbedKey.text)\n\(String(repeating: "c3", count: 32))\n"
+    try swarm.testbed["n1"].write(keys, toRun: "stack/keys")
+    try swarm.run("docker secret create vipd-key-2 /run/stack/keys", on: "n1")
+    let edits = "s/image: vipd/&:next/; s/vipd-key: {external: true/&, name: vipd-key-2/"
+    try swarm.run("sed -i '\(edits)' /run/stack/vipd-stack.yaml", on: "n1")
     let deploy = try DocumentationPage.block(of: "Container.md", with: "REVISION=")
     try swarm.run("cd /run/stack && \(deploy)", on: "n1")
     try await eventually(within: DockerEngine.patience, "Docker has replaced both containers") {
@@ -139,6 +145,9 @@ struct SwarmServiceTests {
     }
     try await swarm.holds("n1", nodes: ["n1", "n2"])
     #expect(try swarm.status("n1").virtualRouters.first?.interval == .seconds(2))
+    let container = "$(docker ps --quiet --filter name=vipd_vipd)"
+    #expect(try swarm.run("docker inspect --format '{{.Config.Image}}' \(container)", on: "n1").contains("vipd:next"))
+    #expect(try swarm.run("docker exec \(container) sh -c 'cat /run/secrets/vipd-key'", on: "n1").contains("c3c3"))
   }
 
   /// One tracker has a service that runs only on n1, and the other one lacks the name of the stack.
