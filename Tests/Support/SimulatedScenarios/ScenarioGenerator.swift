@@ -33,16 +33,16 @@ public struct ScenarioGenerator {
   /// - Parameter seed: for generating the scenario, and for running it.
   public static func scenario(seed: UInt64) -> Scenario {
     let fileKind: FileKind = seed.isMultiple(of: 2) ? .defaults : .tuned
-    let isLikeReadme = seed % 16 == 15
-    var scenario = baseScenario(seed: seed, fileKind, centiseconds: isLikeReadme ? 30 : nil)
+    let isLikeWebProxy = seed % 16 == 15
+    var scenario = baseScenario(seed: seed, fileKind, centiseconds: isLikeWebProxy ? 30 : nil)
     var random = SplitMix64(seed: seed.byteSwapped)
     for index in scenario.blueprint.routers.indices where fileKind == .tuned {
       scenario.blueprint.routers[index].keepsConnections = random.happens(perMille: 500)
     }
     if random.happens(perMille: 333) { scenario.addScripts(using: &random) }
-    if fileKind == .tuned, isLikeReadme || scenario.canAffordDemotions {
+    if fileKind == .tuned, isLikeWebProxy || scenario.canAffordDemotions {
       var random = SplitMix64(seed: ~seed.byteSwapped)
-      if isLikeReadme || random.one(of: [false, true]) { scenario.addDemotions(using: &random) }
+      if isLikeWebProxy || random.one(of: [false, true]) { scenario.addDemotions(using: &random) }
     }
     return scenario
   }

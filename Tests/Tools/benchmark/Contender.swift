@@ -113,14 +113,14 @@ enum Contender: String, Sendable, CaseIterable, Codable {
   }
 
   /// The README's file and its optional lines, with the test bed's node names and subnet.
-  private static func readmeFile() throws -> String {
+  private static func swarmExample() throws -> String {
     try String(contentsOfFile: "\(Repository.root)/Packaging/examples/swarm.yaml", encoding: .utf8)
       .replacing("name: swarm", with: "name: n")
       .replacing("192.168.20.", with: "10.0.10.")
   }
 
   static func clusterFile(_ setup: Setup) throws -> String {
-    if setup.checks == .readme { return try readmeFile() }
+    if setup.checks == .readme { return try swarmExample() }
     let names = ["n1", "n2", "n3"]
     let nodes = names.indices.map {
       "  - {name: \(names[$0]), address: 10.0.10.3\($0 + 1), priority: \(Setup.priorities[$0])}"

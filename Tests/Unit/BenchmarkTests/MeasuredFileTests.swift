@@ -12,7 +12,7 @@ struct MeasuredFileTests {
     #expect(text.contains("failover: true"))
   }
 
-  @Test("The README's file fits the test bed")
+  @Test("swarm.yaml fits the test bed")
   func readme() throws {
     let setup = Contender.Setup.readme
     let text = try Contender.clusterFile(setup)
