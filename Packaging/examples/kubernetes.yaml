@@ -1,5 +1,6 @@
 # One virtual address for the API servers of three Kubernetes control plane nodes. Start vipd first, and then run
 # `kubeadm init --control-plane-endpoint 192.168.20.10:6443`.
+# Delete `connections: keep` if your network filters source addresses, as most clouds do.
 
 cluster: kubernetes
 

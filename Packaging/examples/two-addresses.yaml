@@ -1,6 +1,7 @@
 # Two addresses that are both in use: normally, each of the first two nodes holds one, and DNS spreads the clients over them
 # (two A and two AAAA records for one name). When a node fails, another holds both. Every node uses IPv4 and IPv6; the addresses
 # of a virtual router move together, regardless of address family.
+# Delete `connections: keep` if your network filters source addresses, as most clouds do.
 
 cluster: dual
 
