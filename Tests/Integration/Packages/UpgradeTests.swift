@@ -1,5 +1,4 @@
 import FoundationEssentials
-import Repository
 import Status
 import TestTraits
 import Testbed
@@ -7,7 +6,7 @@ import Testing
 
 @testable import ClusterSupport
 
-/// Upgrades three hosts from the package of the previous version, and downgrades them again. They run `swarm.yaml`.
+/// Upgrades three hosts from the package of the previous version, and downgrades them again.
 ///
 /// A clone lacks that package, so this suite runs only if it is named:
 ///
@@ -26,9 +25,7 @@ struct UpgradeTests {
       ProcessInfo.processInfo.environment["VIPD_PREVIOUS_PACKAGE"],
       "set VIPD_PREVIOUS_PACKAGE to the absolute path of the previous version's .deb")
     currentPackage = try Packages.find(".deb")
-    file = try String(contentsOfFile: "\(Repository.root)/Packaging/examples/swarm.yaml", encoding: .utf8)
-      .replacing("192.168.20", with: "10.0.10")
-      .replacing("name: swarm", with: "name: n")
+    file = try DocumentationPage.swarmExample()
   }
 
   @Test("An upgrade and a downgrade move no address, and nodes of both versions hand over to each other")
@@ -43,6 +40,18 @@ struct UpgradeTests {
       }
     }
     #expect(responders == ["n1", "n2", "n1", "n2", "n1"])
+  }
+
+  @Test("With the README's file, neither an upgrade nor a downgrade moves the address, or ends a drain")
+  func duringDrain() async throws {
+    let responders = try await withClients(of: DocumentationPage.readmeFile()) { hosts in
+      try hosts[1].must("vipctl", "drain")
+      for package in [currentPackage, previousPackage] {
+        for host in hosts { try await replaceVersion(on: host, with: package, in: hosts) }
+        #expect(try hosts[0].run("vipctl", "status").output.contains("n2 is drained"))
+      }
+    }
+    #expect(responders == ["n1"])
   }
 
   @Test("With a withdrawn key, the old vipd keeps running until the file is corrected", arguments: [false, true])
@@ -62,7 +71,7 @@ struct UpgradeTests {
       try await waitUntilSettled(hosts)
 
       for host in hosts {
-        try host.write(file, to: "/etc/vipd/vipd.yaml")
+        try write(file, on: host)
         if reloadsBeforeRestart { try host.must("vipctl", "reload") }
         try host.must("sh", "-c", "vipctl check && systemctl restart vipd")
         #expect(try host.status().version == installedVersion(on: host))
@@ -103,10 +112,16 @@ struct UpgradeTests {
     try await host.startSwarmStandIns()
     try node.startEchoService()
     try install(previousPackage, on: host)
-    try host.write(file, to: "/etc/vipd/vipd.yaml")
+    try write(file, on: host)
     try host.installKey()
     try host.must("systemctl", "start", "vipd")
     return host
+  }
+
+  /// Writes a page's cluster file with the test bed's node names and subnet.
+  private func write(_ file: String, on host: BootedHost) throws {
+    let text = file.replacing("192.168.20", with: "10.0.10").replacing("name: swarm", with: "name: n")
+    try host.write(text, to: "/etc/vipd/vipd.yaml")
   }
 
   private func replaceVersion(on host: BootedHost, with package: String, in hosts: [BootedHost]) async throws {
