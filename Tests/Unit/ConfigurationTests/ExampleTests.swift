@@ -42,6 +42,16 @@ import VRRP
     #expect(try cluster == load(example: "swarm").get())
   }
 
+  @Test("The container tutorial cuts the optional lines off the Swarm example")
+  func containerFile() throws {
+    let page = try String(
+      contentsOfFile: "\(Repository.root)/Packaging/Documentation/tutorials/Container.md", encoding: .utf8)
+    let marker = try #require(page.firstMatch(of: #/sed '/(.+)/,\$d'/#)).1
+    let example = try String(contentsOfFile: "\(Repository.root)/Packaging/examples/swarm.yaml", encoding: .utf8)
+    let removed = example.split(separator: "\n").drop { !$0.contains(marker) }
+    #expect(removed.compactMap { $0.prefixMatch(of: /\s*(\w+):/)?.1 } == ["connections", "interval"])
+  }
+
   @Test("The README's track script fits into its cluster without a warning")
   func trackScript() throws {
     let readme = try String(contentsOfFile: "\(Repository.root)/README.md", encoding: .utf8)
