@@ -39,7 +39,7 @@ struct HostTrackerTests {
       Number(text: " 0 # none", dynamicWeight: 0, detail: "contains 0"),
       Number(text: "+7", dynamicWeight: 7, detail: "contains 7"),
       Number(text: "255", dynamicWeight: nil, detail: "must contain a number from -254 to 254, not “255”"),
-      Number(text: "", dynamicWeight: nil, detail: "must contain a number from -254 to 254, not “”"),
+      Number(text: "", dynamicWeight: nil, detail: "is empty"),
       Number(text: "much\u{1b}[2J", dynamicWeight: nil, detail: "must contain a number from -254 to 254, not “much”"),
     ])
   func number(_ example: Number) async throws {
@@ -60,6 +60,20 @@ struct HostTrackerTests {
       _ = try directory.file("load", "2")
       await log.wait(for: "2") { $0.dynamicWeight == 2 }
       #expect(log.last?.successes == 1, "it does not count as another interval")
+    }
+  }
+
+  @Test("file with a number: an empty file keeps the last result, good or bad", arguments: ["", "\n"])
+  func emptyFile(_ empty: String) async throws {
+    let directory = try TemporaryDirectory()
+    let path = try directory.file("load")
+    var probe = FileProbe(.init(path: path, holdsWeight: true), timeout: .seconds(60))
+    for (text, weight) in [(empty, nil), ("-30", -30), (empty, -30), (empty, -30), ("x", nil), (empty, nil), ("0", 0)] {
+      _ = try directory.file("load", text)
+      let result = await probe.check()
+      #expect(result.dynamicWeight == weight)
+      #expect(result.verdict == (weight == nil ? .failure : .success))
+      #expect(result.detail.contains("is empty") == (text == empty))
     }
   }
 

@@ -287,7 +287,8 @@ extension ClusterConfiguration.FileCheck {
       Key("path", \.path, .absolutePath, isRequired: true, example: "/run/vipd-weight", "The path of the file."),
       Key(
         "holds", \.holdsWeight, .words(["weight": true]), example: "weight",
-        "`weight`: the number in the file, -254 to 254, is added to the priority."),
+        "`weight`: the number in the file, -254 to 254, is added to the priority. An empty file keeps the last result, and fails if there is none, as after a restart."
+      ),
     ])
 }
 

@@ -10,8 +10,10 @@ import Watches
 /// node's priority this way.
 struct FileProbe: Probe {
   private let path: String
-  private var request: OpenRequest<(result: CheckResult, changes: ChangeWatch?)>
+  private var request: OpenRequest<(result: CheckResult?, changes: ChangeWatch?)>
   private(set) var changes: ChangeWatch?
+  /// The number that the file contained when it last was not empty; nil if that check failed, or if there was none.
+  private var lastWeight: Int?
 
   init(_ check: ClusterConfiguration.FileCheck, timeout: Duration) {
     path = check.path
@@ -31,22 +33,31 @@ struct FileProbe: Probe {
       return CheckResult(.timeout, "\(path): no response for \(request.age.inWords) (is its file server down?)")
     }
     changes = response.changes
-    return response.result
+    guard let result = response.result else { return resultOfEmptyFile }
+    lastWeight = result.dynamicWeight
+    return result
+  }
+
+  /// An empty file keeps the last result, because a shell's `>` empties the file before the program writes to it.
+  private var resultOfEmptyFile: CheckResult {
+    guard let lastWeight else { return CheckResult(.failure, "\(path) is empty") }
+    return CheckResult(
+      .success, "\(path) is empty, so its last weight of \(lastWeight) still applies", dynamicWeight: lastWeight)
   }
 }
 
 extension ClusterConfiguration.FileCheck {
   private static let validWeights = -254...254
 
-  /// The result of examining the file now. May block.
-  fileprivate var result: CheckResult {
+  /// The result of examining the file now; nil if it should hold a weight, but is empty. May block.
+  fileprivate var result: CheckResult? {
     func failure() -> CheckResult { CheckResult(.failure, "\(path): \(systemError(errno))") }
     guard holdsWeight else {
       return access(path, F_OK) == 0 ? CheckResult(.success, "\(path) exists") : failure()
     }
     guard let head = SmallFile.head(path) else { return failure() }
     let words = String(decoding: head, as: UTF8.self).split(whereSeparator: \.isWhitespace)
-    let word = String(words.first ?? "")
+    guard let word = words.first.map(String.init) else { return nil }
     guard let number = Int(word), Self.validWeights.contains(number) else {
       return CheckResult(.failure, "\(path) must contain a number from -254 to 254, not \(ProgramOutput.quoted(word))")
     }
