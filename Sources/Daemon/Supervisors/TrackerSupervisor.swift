@@ -125,7 +125,8 @@ final class TrackerSupervisor {
     return affected.sorted { $0.key < $1.key }.map { name, tracker in
       let report = tracker.lastReport
       if report?.isUp == true { return "tracker \(name) passes" }
-      let detail = report?.detail ?? "it has no result"
+      var detail = report?.detail ?? "it has no result"
+      if let advice = tracker.check.privilegeAdvice { detail += " (\(advice))" }
       let isExpected = isDrained || tracker.check.isPrimary || report?.benignCause == .elsewhere
       let wasUp = running[name]?.lastReport?.isUp
       if isExpected, wasUp != true { return "tracker \(name) does not pass on this node: \(detail)" }

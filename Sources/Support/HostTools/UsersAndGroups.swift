@@ -27,7 +27,7 @@ public struct Account: Sendable {
   /// The primary group.
   public let group: gid_t
   /// All groups of the user, including the primary one.
-  public let groups: [gid_t]
+  public private(set) var groups: [gid_t]
   public let home: String
 
   /// The name of this process's user at the first use, or its number if it has no name. That first use may block.
@@ -57,6 +57,13 @@ public struct Account: Sendable {
     var count = CInt(all.count)
     let isListed = getgrouplist(name, group, &all, &count) >= 0
     groups = isListed ? Array(all.prefix(Int(count))) : [group]
+  }
+
+  /// This user with the groups that it has in a helper. Each helper is also in the group vipd. May block.
+  public var inHelper: Account {
+    var account = self
+    if let shared = groupNumber("vipd") { account.groups.append(shared) }
+    return account
   }
 }
 

@@ -39,7 +39,7 @@ struct DoctorTestbed: Sendable {
     "pgrep", "cat ",
     "nft list", "nft insert rule", "iptables -I", "iptables-legacy -I", "ip6tables -I",
     "ip6tables-legacy -I", "sysctl -w net.ipv4.ip_nonlocal_bind=1", "sysctl -w net.ipv6.ip_nonlocal_bind=1",
-    "echo 'net.ipv", "/run/check", "sudo -u vipd-checks /run/",
+    "echo 'net.ipv", "/run/check", "sudo setpriv --reuid vipd-checks --regid vipd --init-groups /run/",
   ]
 
   /// Runs the finding's commands on the host that it names.

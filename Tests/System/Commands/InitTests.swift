@@ -133,7 +133,7 @@ struct InitTests {
       file.priorities = nil
       func check(_ options: String..., on host: TestbedNode, isPrivileged: Bool = true) throws -> CommandResult {
         try host.perform("mkdir -p -m 0 /run/hidden")
-        let limits = isPrivileged ? [] : ["--bounding-set", "-dac_override,-dac_read_search"]
+        let limits = isPrivileged ? [] : ["--reuid=1", "--regid=1", "--clear-groups"]
         try host.perform("cp '\(Programs.beside("vipctl"))' /run/vipctl")
         return try host.run(
           "setpriv", limits + ["/run/vipctl", "check", "-"] + options, input: file.text(for: .lan(nodes: 2)))
@@ -142,7 +142,7 @@ struct InitTests {
         ("n1", true, ["own", "shell", "hidden"]), ("n2", true, ["hidden"]), ("n2", false, []), ("n3", true, []),
       ] {
         let result = try check(on: testbed[host], isPrivileged: isPrivileged)
-        let named = result.output.matches(of: /tracker '(\w+)' runs/).map { String($0.1) }
+        let named = result.output.matches(of: /tracker '(\w+)' cannot work/).map { String($0.1) }
         #expect(result.status.isSuccess && named == expected, "\(host): \(result)")
         let strict = try check("--strict", on: testbed[host], isPrivileged: isPrivileged)
         #expect(strict.status.isSuccess == expected.isEmpty, "\(host): \(strict)")

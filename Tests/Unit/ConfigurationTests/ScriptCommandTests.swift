@@ -1,4 +1,5 @@
 import Configuration
+import NetworkTypes
 import Testing
 import VRRP
 
@@ -12,6 +13,52 @@ struct ScriptCommandTests {
       (["/bin/sh", "-c", "/a>log"], ["/bin/sh", "/a>log", "/a"]),
     ])
   func paths(_ words: [String], paths: [String]) { #expect(ScriptCommand(words).paths == paths) }
+
+  @Test(
+    "Only a temporary file that directly follows an output option is not an input",
+    arguments: [
+      ("-o /tmp/a", []), ("-O /var/tmp/a", []), ("--output /tmp/a", []), ("-o /root/a", ["/root/a"]),
+      ("-o /tmpfs/a", ["/tmpfs/a"]), ("-f /tmp/a", ["/tmp/a"]), ("-o /tmp/a /tmp/a", ["/tmp/a"]),
+    ])
+  func inputPaths(arguments: String, inputs: [String]) {
+    let words = arguments.split(separator: " ").map(String.init)
+    #expect(ScriptCommand(["/program"] + words).inputPaths == ["/program"] + inputs)
+  }
+
+  @Test("The advice to add privileges mentions a file that vipd-root would refuse", arguments: ["/tmp/a", "/run/a"])
+  func privilegeAdvice(path: String) throws {
+    let file = checkInput(trackers: "t: {script: [/bin/curl, -o, \(path)]}, u: {tcp: 80}", "track: [t, u]")
+    let advice = try ClusterFile.parse(text: file, fileName: "f").get().trackers.map(\.privilegeAdvice)
+    #expect(advice.map { $0?.hasSuffix("to /run") } == [path == "/tmp/a", nil])
+  }
+
+  @Test("`check` examines this node's trackers, hooks, and alerts, and points at their commands")
+  func examinedScripts() throws {
+    let file = """
+      cluster: c
+      nodes: [{name: a, address: 10.0.0.1}, {name: b, address: 10.0.0.2}]
+      trackers: {t: {script: [/tracker]}}
+      virtual_routers:
+        - name: r
+          vrid: 1
+          addresses: [10.0.0.9/24]
+          track: [t]
+          notify:
+            - {run: [/elsewhere], nodes: [b]}
+            - {http: {url: "https://example.org/"}}
+            - {run: [/hook]}
+        - {name: s, vrid: 2, addresses: [10.0.0.8/24], notify: [/short, x]}
+      alerts:
+        - run: [/alert]
+      """
+    let programs = ProgramChecks(hostAddresses: [try #require(IPAddress("10.0.0.1"))]) { script in
+      [.cannotWork(cause: "broken", advice: script.command[0])]
+    }
+    let outcome = ClusterFile.parse(bytes: Array(file.utf8), fileName: "f", programs: programs)
+    let warnings = outcome.diagnostics.filter { $0.message.hasSuffix("cannot work on this host (a): broken") }
+    #expect(warnings.map(\.hint) == ["/tracker", "/hook", "/short", "/alert"], "\(outcome.diagnostics)")
+    #expect(warnings.map(\.line) == [3, 12, 13, 15])
+  }
 
   @Test(
     "A line that stops keepalived is found",

@@ -54,6 +54,18 @@ struct KeepalivedConversionTests {
     (1...3).map { instance($0, keys: keys, more: more) }
   }
 
+  @Test(
+    "A check or a hook with an argument in a temporary directory gets a warning",
+    arguments: [("/tmp/maint", true), ("/var/tmp/maint", true), ("/run/maint", false), ("/tmpfs/maint", false)])
+  func temporaryFlag(path: String, warns: Bool) {
+    let check = three(keys: "track_script { a }", more: "vrrp_script a {\n script \"/usr/bin/test ! -f \(path)\"\n}")
+    let hook = three(keys: "notify_master \"/usr/bin/touch \(path)\" postgres")
+    let file = three(keys: "track_file { f }", more: "track_file f {\n file \(path)\n weight 0\n}")
+    for files in [check, hook, file] {
+      #expect(convert(files).findings.contains { "\($0)".contains("warning: \(path): vipd refuses") } == warns)
+    }
+  }
+
   @Test("A weight that reaches only the second node is replaced", arguments: [(-60, true), (-101, false)])
   func laterStandby(weight: Int, isReplaced: Bool) {
     let script = "vrrp_script up {\n script /bin/true\n weight \(weight)\n}"

@@ -1,41 +1,74 @@
 import NetworkTypes
-import RouterTypes
+import TextOutput
 
-/// Finds the trackers whose program does not exist on the host that reads the file, if that host is one of its nodes.
+/// Warns about the scripts that cannot work on the host that reads the file, if that host is one of its nodes.
+///
+/// The caller examines the host. This type chooses the scripts, and finds their places in the file.
 public struct ProgramChecks {
-  private let hostAddresses: Set<IPAddress>
-  private let isMissing: (_ path: String) -> Bool
+  /// What is wrong with one script.
+  public enum Finding {
+    case cannotWork(cause: String, advice: String?)
+    /// The value says what to change.
+    case dependsOnKeepalived(String)
+  }
 
-  /// - Parameter isMissing: whether the host certainly has no file at this path.
-  public init(hostAddresses: Set<IPAddress>, isMissing: @escaping (_ path: String) -> Bool) {
+  private let hostAddresses: Set<IPAddress>
+  private let examine: (ClusterConfiguration.Script) -> [Finding]
+
+  public init(hostAddresses: Set<IPAddress>, examine: @escaping (ClusterConfiguration.Script) -> [Finding]) {
     self.hostAddresses = hostAddresses
-    self.isMissing = isMissing
+    self.examine = examine
   }
 
   /// - Parameter cluster: a resolved configuration.
   func diagnostics(in cluster: ClusterConfiguration, root: YAMLNode) -> Diagnostics {
     var diagnostics = Diagnostics()
     guard let node = try? cluster.node(holding: hostAddresses) else { return diagnostics }
-    let tracked = cluster.virtualRouters(for: node.name).flatMap(\.trackers).map(\.tracker)
-    for tracker in cluster.trackers where tracked.contains(tracker.name.rawValue) {
-      guard case .script(let script) = tracker.kind, let program = script.program, isMissing(program) else { continue }
-      diagnostics.warn(
-        "tracker '\(tracker.name)' runs \(program.quoted), which does not exist on this host (\(node.name))",
-        at: root["trackers"]?[tracker.name.rawValue]?["script"],
-        hint: "install the program, or correct the path: a failing check can move the address")
+    for script in cluster.scripts(on: node.name) {
+      let title = script.origin.title
+      let position = script.origin.command(in: root)?.position
+      for finding in examine(script) {
+        switch finding {
+        case .cannotWork(let cause, let advice):
+          let risk =
+            script.isTracker
+            ? ["a reload accepts this file, and the check may then move the address, or miss a failure"] : []
+          diagnostics.warn(
+            "\(title) cannot work on this host (\(node.name)): \(printable(cause))", at: position, details: risk,
+            hint: advice)
+        case .dependsOnKeepalived(let change):
+          diagnostics.warn("\(title) was written for keepalived: \(change)", at: position)
+        }
+      }
     }
     return diagnostics
   }
 }
 
-extension ClusterConfiguration.ScriptCheck {
-  /// The program's absolute path; nil for a shell's line that does not plainly begin with one.
-  fileprivate var program: String? {
+extension ClusterConfiguration.Script.Origin {
+  fileprivate var title: String {
     switch self {
-    case .program(let path, _): return path
-    case .shell(let line):
-      let word = String(line.prefix { !$0.isWhitespace })
-      return word.isAbsolutePath && word.isAlphanumeric(orIn: "/._-") ? word : nil
+    case .tracker(let name): "tracker '\(name)'"
+    case .hook(let router, _): "a notify script of '\(router)'"
+    case .alert: "an alert script"
     }
+  }
+
+  fileprivate func command(in root: YAMLNode) -> YAMLNode? {
+    switch self {
+    case .tracker(let name): return root["trackers"]?[name.rawValue]?["script"]
+    case .hook(let name, let index):
+      let router = root.entries(of: "virtual_routers").first { $0["name"]?.text == name.rawValue }
+      return router?["notify"]?.command(ofProgram: index)
+    case .alert(let index): return root["alerts"]?.command(ofProgram: index)
+    }
+  }
+}
+
+extension YAMLNode {
+  /// The command of a program in this value, which is either one program or a list of them.
+  fileprivate func command(ofProgram index: Int) -> YAMLNode {
+    guard case .sequence(let programs) = content else { return self["run"] ?? self }
+    return programs[index]["run"] ?? programs[index]
   }
 }

@@ -4,6 +4,11 @@
 
 /// A program and its arguments.
 public struct ScriptCommand: Sendable, Hashable {
+  /// The directories in which every user can create files. The sandbox of vipd-checks has its own, empty ones.
+  public static let temporaryDirectories = ["/tmp", "/var/tmp"]
+  /// The options with which curl and wget name the file that they write.
+  private static let outputOptions = ["-o", "-O", "--output"]
+
   private let words: [String]
 
   public init(_ words: [String]) { self.words = words }
@@ -18,10 +23,33 @@ public struct ScriptCommand: Sendable, Hashable {
     return paths.map { path in path.hasPrefix("/") ? path : "/" + path }
   }
 
+  /// The ``paths`` without temporary output files. A script can write those in a private /tmp too.
+  public var inputPaths: [String] {
+    let inputs = zip([""] + words, words).filter { previous, word in
+      let isTemporaryOutput = Self.outputOptions.contains(previous) && Self.isTemporary(word)
+      return !isTemporaryOutput
+    }
+    return ScriptCommand(inputs.map { _, word in word }).paths
+  }
+
+  /// The first argument that is in one of the ``temporaryDirectories``; nil if there is none.
+  public var temporaryArgument: String? { words.dropFirst().first(where: Self.isTemporary) }
+
+  /// The program that a line for the shell begins with; nil for other commands, and unless it is a plain, absolute path.
+  public var programOfShellLine: String? {
+    guard let shellLine else { return nil }
+    let word = String(shellLine.prefix { !$0.isWhitespace })
+    return word.isAbsolutePath && word.isAlphanumeric(orIn: "/._-") ? word : nil
+  }
+
   /// Each absolute path that occurs anywhere in the command. Only for advice, which may be incomplete or needless.
   public var mentionedPaths: [String] {
     let parts = words.flatMap { word in word.split(whereSeparator: Self.endsWord) }
     return parts.filter { $0.hasPrefix("/") }.map(String.init)
+  }
+
+  private static func isTemporary(_ path: String) -> Bool {
+    temporaryDirectories.contains { directory in path == directory || path.hasPrefix(directory + "/") }
   }
 
   private static func endsWord(_ character: Character) -> Bool {

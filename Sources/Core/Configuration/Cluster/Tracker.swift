@@ -39,6 +39,16 @@ extension ClusterConfiguration {
       self.fall = fall
     }
 
+    /// What `vipctl reload` and `vipctl doctor` add to a failure; nil unless the check may only lack privileges. The
+    /// status and the alerts omit it, because a failure there usually means that the service is down.
+    public var privilegeAdvice: String? {
+      guard case .script(let script) = kind, user == nil else { return nil }
+      let advice = "if the script works in your shell, use a built-in check, or give it `user` or `root: true`"
+      // vipd-root would refuse the script as it is.
+      let usesTemporaryFile = ScriptCommand(script.command).temporaryArgument != nil
+      return usesTemporaryFile ? "\(advice) and move its temporary file to /run" : advice
+    }
+
     /// The default timeout: the interval, so that checks do not overlap, but at most 5 s.
     public static func standardTimeout(interval: Duration) -> Duration { min(interval, .seconds(5)) }
   }

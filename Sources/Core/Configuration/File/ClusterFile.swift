@@ -49,7 +49,7 @@ public enum ClusterFile {
   /// - Parameters:
   ///   - fileName: for diagnostics.
   ///   - localOnly: this host's addresses that are only on `lo` or a dummy interface, and the name of that interface.
-  ///   - programs: nil not to look for the trackers' programs.
+  ///   - programs: nil not to examine this host's scripts.
   public static func parse(
     bytes: [UInt8], fileName: String, localOnly: [IPAddress: String] = [:], programs: ProgramChecks? = nil
   ) -> Outcome {

@@ -16,7 +16,10 @@ struct ScriptProbe: Probe {
   let changes: ChangeWatch?
 
   init(_ check: ClusterConfiguration.ScriptCheck, of tracker: ClusterConfiguration.Tracker, _ host: TrackerHost) {
-    script = Invocation(check.command, user: tracker.user, environment: ["VIPD_TRACKER": tracker.name.rawValue])
+    var script = Invocation(
+      check.command, user: tracker.user ?? host.helperUser, environment: ["VIPD_TRACKER": tracker.name.rawValue])
+    script.hasHelperGroups = tracker.user == nil
+    self.script = script
     timeout = tracker.timeout
     descriptors = host.descriptors
     changes = ClusterConfiguration.ScriptCheck.port(in: check.words).flatMap(ChangeWatch.listeners)

@@ -35,7 +35,7 @@ public struct FileTrust {
       }
       let part = "/" + reached.joined(separator: "/")
       var file = stat()
-      guard lstat(part, &file) == 0 else { return isInSharedDirectory ? "\(part): \(systemError(errno))" : nil }
+      guard lstat(part, &file) == 0 else { return isInSharedDirectory ? problem(withUnseen: part, error: errno) : nil }
       if let problem = problem(with: file, at: part) { return problem }
       guard file.st_mode & S_IFMT == S_IFLNK else {
         isInSharedDirectory = isWritableByOthers(file, at: part)
@@ -50,6 +50,14 @@ public struct FileTrust {
     }
     // In a directory such as /tmp, others can add files.
     return isInSharedDirectory ? "\(cause(at: path)) (use a directory that only root can write to)" : nil
+  }
+
+  /// Why a path that was not found in a directory such as /tmp is not safe; nil if only root could tell.
+  private func problem(withUnseen path: String, error: CInt) -> String? {
+    if error == EACCES, geteuid() != 0 { return nil }
+    guard error == ENOENT else { return "\(path): \(systemError(error))" }
+    return "\(path): refused, because other users could create it "
+      + "(use a directory that only root can write to, such as /run for a flag file)"
   }
 
   private func cause(at path: String) -> String {

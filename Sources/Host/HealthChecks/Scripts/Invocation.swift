@@ -14,6 +14,8 @@ public struct Invocation: Sendable {
   /// The user that the cluster file names. If there is one, the program is validated before each run, and this process
   /// must be root.
   var user: String?
+  /// Whether `user` gets the groups that it has in a helper.
+  var hasHelperGroups = false
   /// Whether the program's background jobs may outlive it. A check's jobs may not, because they would pile up.
   var leavesChildren = false
 

@@ -31,7 +31,7 @@ struct ScriptExecution: Sendable {
   /// Looks up the user, and finds out whether the script may run as that user. May block.
   private func validate(for user: String) -> (account: Account?, refusal: String?) {
     let validation = ScriptValidation(script.command, user: user)
-    let account = Account(named: user)
+    let account = script.hasHelperGroups ? Account(named: user)?.inHelper : Account(named: user)
     if let refusal = validation.refusal(for: account) { return (account, refusal) }
     guard let other = account, other.id != geteuid() else { return (account, nil) }
     // setpriv would report a program that cannot start only as an exit status.

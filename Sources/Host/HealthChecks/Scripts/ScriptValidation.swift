@@ -1,5 +1,5 @@
-// Whether a script can run, and may run. The helpers, `vipctl doctor`, and `vipctl convert` all ask here, so they
-// cannot disagree.
+// Whether a script can run, and may run. The helpers, and vipctl's `check`, `doctor`, and `convert`, all ask here, so
+// they cannot disagree.
 
 import CLinux
 import Configuration
@@ -12,7 +12,8 @@ public struct ScriptValidation: Sendable {
   private let command: [String]
   private let user: String?
 
-  private static let sandboxedUser = "vipd-checks"
+  /// The user of the scripts that name none. Without the package, the host may lack vipd-checks.
+  public static var defaultUser: String { Account(named: "vipd-checks") == nil ? "nobody" : "vipd-checks" }
 
   /// - Parameter user: the user that the cluster file names; nil for a script that runs in the sandbox of vipd-checks.
   public init(_ command: [String], user: String?) {
@@ -20,12 +21,25 @@ public struct ScriptValidation: Sendable {
     self.user = user
   }
 
-  /// Why the script would not run on this host; nil if nothing is known against it.
+  /// Why the script cannot work on this host; nil if nothing is known against it.
   public var problem: String? {
-    let account = Account(named: user ?? Self.sandboxedUser)
-    if let refusal = refusal(for: account) { return refusal }
-    if user == nil, let hidden = ScriptCommand(command).paths.lazy.compactMap(sandboxProblem).first { return hidden }
-    return startProblem(for: account ?? Account(named: "nobody"))
+    let account = account
+    if let problem = refusal(for: account) ?? hiddenFile ?? startProblem(for: account) { return problem }
+    guard let program = ScriptCommand(command).programOfShellLine else { return nil }
+    return Self.startProblem(of: program, for: account, isStartedByShell: true)
+  }
+
+  /// The remedy for a ``problem`` that root would not have; nil for other problems.
+  public var privilegeAdvice: String? {
+    // The message about a hidden file has its own remedy, and vipd-root would refuse a temporary file.
+    guard user == nil, hiddenFile == nil, ScriptCommand(command).temporaryArgument == nil else { return nil }
+    guard ScriptValidation(command, user: "root").problem == nil else { return nil }
+    return "let the user \(Self.defaultUser) read and execute the script, or give it `user` or `root: true`"
+  }
+
+  /// Why the script's helper would not obey the cluster file at `path`. vipd-root needs one that only root can change.
+  public func problem(withClusterFile path: String) -> String? {
+    user == nil ? nil : FileTrust().problem(with: path)
   }
 
   /// What to change in a script that was written for keepalived; nil if nothing.
@@ -44,13 +58,34 @@ public struct ScriptValidation: Sendable {
     return [command.joined(separator: " ")] + scripts.map { bytes in String(decoding: bytes, as: UTF8.self) }
   }
 
+  /// The user and the groups that the script gets; nil if this host has no such user.
+  private var account: Account? {
+    if let user { return Account(named: user) }
+    return Account(named: Self.defaultUser)?.inHelper
+  }
+
+  /// A message about the first file that the sandbox hides from the script; nil if it hides none.
+  private var hiddenFile: String? {
+    guard user == nil else { return nil }
+    let program = ScriptCommand(command).programOfShellLine ?? command[0]
+    let executables = [program, Self.resolvingLinks(in: program)] + interpreterLine(of: program).prefix(1)
+    let paths = executables + ScriptCommand(command).inputPaths
+    return paths.lazy.compactMap(sandboxProblem).first
+  }
+
+  private static func resolvingLinks(in path: String) -> String {
+    guard let resolved = realpath(path, nil) else { return path }
+    defer { free(resolved) }
+    return String(cString: resolved)
+  }
+
   /// Why the script may not run as `account`; nil if it may, or if it names no user.
   ///
   /// The root helper asks this before each run: whoever can change what runs would become this user.
   ///
   /// It examines the program, the interpreter in the program's first line, and each argument that is a path.
   /// That is all: not what a script starts in turn, and not the files in a directory.
-  func refusal(for account: Account?) -> String? {
+  public func refusal(for account: Account?) -> String? {
     guard let user else { return nil }
     guard let account else { return "user \(user): this host has no such user" }
     let trust = FileTrust(of: account)
@@ -70,13 +105,16 @@ public struct ScriptValidation: Sendable {
     return String(path[...lastSlash])
   }
 
-  /// Why the kernel would not execute the program. Only root can find out what another user may do.
+  /// Why the program would not start. Only root can find out what another user may do.
   func startProblem(for account: Account?) -> String? {
-    let program = command[0]
+    Self.startProblem(of: command[0], for: account, isStartedByShell: false)
+  }
+
+  private static func startProblem(of program: String, for account: Account?, isStartedByShell: Bool) -> String? {
     let found = Mutex<String?>(nil)
     // The thread takes on the account's permissions, so it is not used for anything else.
     let thread = HostThread(named: "vipd-as-user") {
-      let problem = Self.examine(program, switchingThreadTo: account)
+      let problem = examine(program, switchingThreadTo: account, isStartedByShell: isStartedByShell)
       found.withLock { $0 = problem }
     }
     thread?.join()
@@ -84,13 +122,22 @@ public struct ScriptValidation: Sendable {
     return "\(program): \(problem)"
   }
 
-  private static func examine(_ program: String, switchingThreadTo account: Account?) -> String? {
-    guard let account else { return fileProblem(program, for: userName(geteuid())) }
-    let hasSwitched = clinux_access_files_as(account.id, account.group, account.groups, account.groups.count)
-    let problem = fileProblem(program, for: account.name)
-    let hasPermissionsOfAccount = hasSwitched || account.id == geteuid()
-    // This thread could not take on the account's permissions, so a denial says nothing about the account.
-    if !hasPermissionsOfAccount, isDeniedToThisThread(program) { return nil }
-    return problem
+  private static func examine(_ program: String, switchingThreadTo account: Account?, isStartedByShell: Bool) -> String?
+  {
+    // This comes first, because the account may be unable to read the file.
+    let interpreter = interpreterLine(of: program).first
+    if let account {
+      let hasSwitched = clinux_access_files_as(account.id, account.group, account.groups, account.groups.count)
+      let hasPermissionsOfAccount = hasSwitched || account.id == geteuid()
+      let isDenied = [program, interpreter].compactMap(\.self).contains(where: isDeniedToThisThread)
+      // This thread could not take on the account's permissions, so a denial says nothing about the account.
+      if isDenied, !hasPermissionsOfAccount { return nil }
+    }
+    let user = account?.name ?? Account.ownName
+    // A shell runs a file without #! itself.
+    if isStartedByShell, interpreter == nil { return executionProblem(with: program, for: "user \(user)") }
+    if let problem = fileProblem(program, for: user) { return problem }
+    let isUnreadableScript = interpreter != nil && SmallFile.head(program) == nil && errno == EACCES
+    return isUnreadableScript ? "permission denied (not readable by user \(user))" : nil
   }
 }

@@ -42,11 +42,20 @@ func fileProblem(_ program: String, for user: String) -> String? {
   guard head.starts(with: Array("#!".utf8)) else {
     return "not a program: its first line is not of the form #!/bin/sh"
   }
-  guard let interpreter = interpreterLine(of: program).first else { return "bad interpreter: no program after #!" }
-  if interpreter.hasSuffix("\r") {
+  let words = interpreterLine(of: program)
+  guard let interpreter = words.first else { return "bad interpreter: no program after #!" }
+  if isBrokenByCarriageReturn(words) {
     return "bad interpreter: its first line ends in a carriage return (saved with Windows line endings)"
   }
   return executionProblem(with: interpreter, for: user).map { "bad interpreter \(interpreter): \($0)" }
+}
+
+/// Whether the words after `#!` end in a carriage return that is certainly fatal. Perl ignores one after an option.
+private func isBrokenByCarriageReturn(_ words: [String]) -> Bool {
+  guard words.last?.hasSuffix("\r") == true else { return false }
+  if words.count == 1 { return true }
+  let isStrictInterpreter = ["/env", "/sh", "/bash"].contains { words[0].hasSuffix($0) }
+  return words.count == 2 && isStrictInterpreter
 }
 
 private let elfMagic = [0x7F] + Array("ELF".utf8)
@@ -68,13 +77,17 @@ func interpreterLine(of path: String) -> [String] {
 /// A message if `ProtectHome` or `PrivateTmp` of vipd-checks@.service hides `path` from scripts. Nil if the path is
 /// visible, or that unit is not installed.
 func sandboxProblem(_ path: String) -> String? {
-  let hiddenDirectories = ["/home", "/root", "/run/user", "/tmp", "/var/tmp"]
+  let hiddenDirectories = ["/home", "/root", "/run/user"] + ScriptCommand.temporaryDirectories
   guard let hidden = hiddenDirectories.first(where: { path.hasPrefix($0 + "/") }) else { return nil }
   let isUnitInstalled = ["/usr/lib", "/lib", "/etc"].contains { prefix in
     access("\(prefix)/systemd/system/vipd-checks@.service", F_OK) == 0
   }
   guard isUnitInstalled else { return nil }
-  return "\(path): scripts of vipd-checks cannot see \(hidden) (move it to /usr/local/bin, or name a `user`)"
+  // A `user` is no remedy in /tmp, because vipd-root refuses a path that others could create.
+  let isTemporary = ScriptCommand.temporaryDirectories.contains(hidden)
+  let remedy =
+    isTemporary ? "keep scripts in /usr/local/bin, and flag files in /run" : "move it to /usr/local, or name a `user`"
+  return "\(path): scripts of vipd-checks cannot see \(hidden) (\(remedy))"
 }
 
 /// Whether the calling thread lacks the permission to execute the file.
@@ -87,7 +100,7 @@ private let ownUserName: String = {
 }()
 
 /// Why this process cannot execute the file at `path`, or nil.
-private func executionProblem(with path: String, for user: String) -> String? {
+func executionProblem(with path: String, for user: String) -> String? {
   if let problem = directoryProblem(above: path, for: user) { return problem }
   var link = stat()
   guard lstat(path, &link) == 0 else { return systemError(errno) }

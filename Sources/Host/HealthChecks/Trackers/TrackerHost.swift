@@ -18,11 +18,18 @@ public struct TrackerHost: Sendable {
   private static let earlyCheckBackoffFactor = 10
 
   let descriptors: any DescriptorWaiting
+  let helperUser: String?
 
-  public init() { descriptors = DispatchWaiting() }
+  /// - Parameter helperUser: the user of check scripts that name none, if root runs them in place of vipd-checks. By
+  ///   default, they run as this process's user.
+  public init(helperUser: String? = nil) {
+    descriptors = DispatchWaiting()
+    self.helperUser = helperUser
+  }
 
   init(descriptors: any DescriptorWaiting) {
     self.descriptors = descriptors
+    helperUser = nil
   }
 
   /// Repeats the check until the task is cancelled, and reports each result. When this returns, the tracker has no

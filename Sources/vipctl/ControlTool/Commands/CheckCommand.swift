@@ -2,7 +2,7 @@ import ArgumentParser
 import Configuration
 import ConfigurationFiles
 import Doctor
-import Glibc
+import HealthChecks
 import HostTools
 import NetworkTypes
 
@@ -14,7 +14,7 @@ struct CheckCommand: AsyncParsableCommand {
     abstract: "Check cluster files, and summarize what they do.",
     discussion: """
       Prints errors as file:line:column, and warns about valid settings that are probably mistakes, for example a weight that can \
-      never move an address, or a script that this node lacks. vipd accepts and rejects the same files, with one exception: on a node whose \
+      never move an address, or a script that cannot start on this node. It runs no script, and only root can test a script's permissions. vipd accepts and rejects the same files, with one exception: on a node whose \
       address is only on lo or a dummy interface, this command fails, and vipd waits for that to change. Requires neither a running vipd nor privileges.
 
       Exit codes: 0 all files are valid; 1 at least one is not; 64 usage error.
@@ -42,9 +42,9 @@ struct CheckCommand: AsyncParsableCommand {
     var allAreValid = true
     let interfaces = HostInterface.all()
     let hostAddresses = Set(interfaces.flatMap(\.addresses).map(\.ip))
-    let programs = ProgramChecks(hostAddresses: hostAddresses, isMissing: Self.isMissing)
     let paths = files.isEmpty ? [ClusterFile.standardPath] : files
     for (index, file) in paths.enumerated() {
+      let programs = ProgramChecks(hostAddresses: hostAddresses) { script in Self.examine(script, in: file) }
       do throws(UnreadableFile) {
         let outcome = try ClusterFile.load(path: file, localOnly: interfaces.localOnlyAddresses, programs: programs)
         let report = CheckReport(outcome)
@@ -61,10 +61,16 @@ struct CheckCommand: AsyncParsableCommand {
     if !allAreValid { throw ExitCode.failure }
   }
 
-  /// False if the caller may not examine the path.
-  private static func isMissing(_ path: String) -> Bool {
-    guard access(path, F_OK) != 0 else { return false }
-    return errno == ENOENT || errno == ENOTDIR
+  private static func examine(_ script: ClusterConfiguration.Script, in file: String) -> [ProgramChecks.Finding] {
+    let validation = ScriptValidation(script.command, user: script.user)
+    // Any other file may be a draft, whose owner does not matter.
+    let fileProblem = file == ClusterFile.standardPath ? validation.problem(withClusterFile: file) : nil
+    var findings: [ProgramChecks.Finding] = []
+    if let cause = validation.problem ?? fileProblem {
+      findings.append(.cannotWork(cause: cause, advice: validation.privilegeAdvice))
+    }
+    if let change = validation.dependenceOnKeepalived() { findings.append(.dependsOnKeepalived(change)) }
+    return findings
   }
 
   private func isUsableByHelpers(_ outcome: ClusterFile.Outcome, on hostAddresses: Set<IPAddress>) async -> Bool {

@@ -44,6 +44,7 @@ struct ScriptConverter {
     var program = ClusterConfiguration.Program(command + addedArguments)
     program.user = user(named: hook.user ?? host.settings.scriptUser, at: hook.place)
     if let role = hook.role { program.roles = [role] }
+    warnOfTemporaryArgument(in: command, at: hook.place)
     for warning in inspector.inspect(command, program.user, hook.place.file).warnings {
       log.warning(warning, at: hook.place)
     }
@@ -72,6 +73,7 @@ struct ScriptConverter {
     }
     let command = Self.absolute(words)
     let user = user(named: userName, at: script.place)
+    warnOfTemporaryArgument(in: command, at: script.place)
     let inspection = inspector.inspect(command, user, script.place.file)
     let texts = inspection.texts
     if texts.contains(where: Self.startsBackgroundJob) {
@@ -117,6 +119,14 @@ struct ScriptConverter {
     guard user != "root", user != "nobody" else { return user }
     log.note("scripts run as this user, which must still exist without keepalived", about: user, at: place)
     return user
+  }
+
+  /// Each converted script has `root` or a `user`, so vipd-root examines its arguments before each run.
+  func warnOfTemporaryArgument(in command: [String], at place: KeepalivedPlace) {
+    guard let path = ScriptCommand(command).temporaryArgument else { return }
+    log.warning(
+      "vipd refuses to run the script whenever other users could create or change this path "
+        + "(use a directory that they cannot write to, such as /run)", about: path, at: place)
   }
 
   private enum Purpose {

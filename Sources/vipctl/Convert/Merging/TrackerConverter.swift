@@ -155,8 +155,10 @@ struct TrackerConverter {
     // grep succeeds if the file (`$0`) has a number other than 0. A positive weight counts while the check passes.
     // Other weights count while it fails, so for them the result is inverted.
     let line = (weight > 0 ? "" : "! ") + "grep -qs '[1-9]' \"$0\""
+    let check = ClusterConfiguration.ScriptCheck.program(path: "/bin/sh", arguments: ["-c", line, file.path])
+    scripts.warnOfTemporaryArgument(in: check.command, at: file.place)
     var tracker = Tracker(
-      name: name, kind: .script(.program(path: "/bin/sh", arguments: ["-c", line, file.path])),
+      name: name, kind: .script(check),
       weight: min(max(weight, -KeepalivedSettings.maxWeight), KeepalivedSettings.maxWeight))
     tracker.user = "root"
     return tracker

@@ -28,30 +28,29 @@ struct CheckFindings {
   /// Runs the tracker's check once. Returns a finding if the check fails or cannot run.
   private func runCheck(of tracker: ClusterConfiguration.Tracker) async -> Problem? {
     let name = tracker.name.rawValue
-    var check = tracker
-    if case .script = check.kind, check.user == nil {
-      check.user = Account(named: "vipd-checks") == nil ? "nobody" : "vipd-checks"
-    }
-    if let obstacle = obstacle(to: check) {
+    if let obstacle = obstacle(to: tracker) {
       return Problem(
         .notChecked, .note, name, seen: "the check was not run: \(obstacle)", why: "it may fail in vipd", fix: [])
     }
-    let report = await TrackerHost().checkOnce(check)
+    let report = await TrackerHost(helperUser: ScriptValidation.defaultUser).checkOnce(tracker)
     let mayFailHere = tracker.isPrimary || report.benignCause == .elsewhere
     guard report.isUp != true, !mayFailHere else { return nil }
     return Problem(
       .tracker, .warning, name, seen: "the check fails now: \(report.detail)",
       why: "this node would not take over from healthy nodes",
-      advice: DaemonFindings.trackerAdvice(adding: report.rejection?.advice),
+      advice: DaemonFindings.trackerAdvice(adding: report.rejection?.advice ?? tracker.privilegeAdvice),
       fix: tracker.commandsToExamine)
   }
 
   /// Why the doctor cannot run this check. Nil if it can.
   private func obstacle(to check: ClusterConfiguration.Tracker) -> String? {
-    let needsRoot = check.user != nil || check.kind.engineSocket != nil
+    let isScript = if case .script = check.kind { true } else { false }
+    let needsRoot = isScript || check.kind.engineSocket != nil
     if needsRoot, geteuid() != 0 { return "that needs root" }
-    guard case .script(let script) = check.kind else { return nil }
-    return ScriptValidation(script.command, user: check.user).problem
+    guard case .script(let script) = check.kind, check.user == nil else { return nil }
+    let user = ScriptValidation.defaultUser
+    let refusal = ScriptValidation(script.command, user: user).refusal(for: Account(named: user))
+    return refusal == nil ? nil : "other users could change its files, and the doctor has no sandbox"
   }
 }
 
@@ -91,7 +90,10 @@ extension ClusterConfiguration.Tracker {
 
   /// Runs a command as vipd runs the tracker's script: as the user of scripts, if this host has it, or as root.
   private func asUser(_ command: String) -> String {
-    let user = user ?? "vipd-checks"
+    guard let user else {
+      return getpwnam("vipd-checks") == nil
+        ? command : "sudo setpriv --reuid vipd-checks --regid vipd --init-groups \(command)"
+    }
     let runsAsRoot = user == "root" || getpwnam(user) == nil
     return runsAsRoot ? command : "sudo -u \(user.shellWord) \(command)"
   }

@@ -66,7 +66,10 @@ struct DaemonFindings: Sendable {
     if isErrorOfThisHost(problem) { finding.severity = .error }
     finding.consequence = consequence(of: problem)
     finding.fix.commands = commands(for: problem)
-    if problem.kind == .tracker { finding.fix.advice = Self.trackerAdvice(adding: reportedAdvice(for: problem)) }
+    if problem.kind == .tracker {
+      let keyAdvice = reportedAdvice(for: problem) ?? tracker(of: problem)?.privilegeAdvice
+      finding.fix.advice = Self.trackerAdvice(adding: keyAdvice)
+    }
     if problem.kind == .notReloaded, problem.fix.advice == nil {
       finding.fix.advice = "correct the file, and run `vipctl reload`"
     }
@@ -119,8 +122,7 @@ struct DaemonFindings: Sendable {
   /// Commands that show more than the problem's own text, on the node that has it.
   private func commands(for problem: Problem) -> [String] {
     switch problem.kind {
-    case .tracker:
-      context.configuration.trackers.first { $0.name.rawValue == problem.subject }?.commandsToExamine ?? []
+    case .tracker: tracker(of: problem)?.commandsToExamine ?? []
     case .silentNode, .stoppedNode, .plainVRRP: [serviceCommand]
     case .wrongKey: ["vipctl status --details"]
     case .noKey, .exposedSecret, .stateDisk, .restartNeeded, .unreadableFile: []
@@ -212,10 +214,14 @@ struct DaemonFindings: Sendable {
 
   // MARK: Trackers
 
-  /// - Parameter keyAdvice: which of the check's keys may be wrong, if its result shows that.
+  /// - Parameter keyAdvice: which of the check's keys may be wrong.
   static func trackerAdvice(adding keyAdvice: String?) -> String {
     guard let keyAdvice else { return "repair what it checks, or correct the check in the cluster file" }
     return "\(keyAdvice); otherwise, repair what it checks"
+  }
+
+  private func tracker(of problem: Problem) -> ClusterConfiguration.Tracker? {
+    context.configuration.trackers.first { $0.name.rawValue == problem.subject }
   }
 
   /// The advice in the node's own report. The summary has it only if the check fails on all nodes.

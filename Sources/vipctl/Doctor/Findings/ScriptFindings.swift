@@ -8,50 +8,28 @@ import TextOutput
 struct ScriptFindings {
   let context: DoctorContext
 
-  private struct Script: Hashable {
-    /// A tracker's name, or that of a virtual router.
-    var subject: String
-    var isTracker: Bool
-    var command: [String]
-    var user: String?
-  }
+  private typealias Script = ClusterConfiguration.Script
 
   var findings: [Problem] {
-    scripts.flatMap { script in
-      [refusal(of: script), dependenceOnKeepalived(in: script), gainedPrivileges(of: script)].compactMap(\.self)
+    let findings = context.configuration.scripts(on: context.node.name).flatMap { script in
+      [failure(of: script), dependenceOnKeepalived(in: script), gainedPrivileges(of: script)].compactMap(\.self)
     }
+    return findings.uniqued
   }
 
-  private var scripts: [Script] {
-    let name = context.node.name
-    let routers = context.routers.filter { router in router.candidates.contains { $0.node == name } }
-    let checks = context.trackers.compactMap { tracker -> Script? in
-      guard case .script(let check) = tracker.kind else { return nil }
-      return Script(subject: tracker.name.rawValue, isTracker: true, command: check.command, user: tracker.user)
-    }
-    let hooks = routers.flatMap { router in
-      router.notify.filter { $0.runs(on: name) && !$0.command.isEmpty }.map { program in
-        Script(subject: router.name.rawValue, isTracker: false, command: program.command, user: program.user)
-      }
-    }
-    let alerts = context.configuration.alerts.filter { $0.request == nil }.map { program in
-      Script(subject: "alerts", isTracker: false, command: program.command, user: program.user)
-    }
-    return checks + (hooks + alerts).uniqued
-  }
-
-  /// An error if vipd would refuse to run the script.
-  private func refusal(of script: Script) -> Problem? {
-    // The root helper obeys only a cluster file that no other user can change.
-    let fileProblem = script.user == nil ? nil : FileTrust().problem(with: context.file.path)
-    guard let problem = ScriptValidation(script.command, user: script.user).problem ?? fileProblem else { return nil }
-    let path = problem == fileProblem ? context.file.path : script.command[0]
+  /// An error if the script cannot work.
+  private func failure(of script: Script) -> Problem? {
+    let validation = ScriptValidation(script.command, user: script.user)
+    let fileProblem = validation.problem(withClusterFile: context.file.path)
+    guard let problem = validation.problem ?? fileProblem else { return nil }
+    let program = ScriptCommand(script.command).programOfShellLine ?? script.command[0]
+    let path = problem == fileProblem ? context.file.path : program
     return Problem(
       script.isTracker ? .tracker : .failedHook, .error, script.subject, seen: problem,
       why: script.isTracker
-        ? "the tracker counts as failed. If that happens on all nodes, none may hold the address"
-        : "this program does not run",
-      fix: ["namei -l \(path.shellWord)"])
+        ? "the check may take the address from a working node, or leave it on a broken one"
+        : "this program cannot do its work",
+      advice: validation.privilegeAdvice, fix: ["namei -l \(path.shellWord)"])
   }
 
   private func dependenceOnKeepalived(in script: Script) -> Problem? {
@@ -74,5 +52,16 @@ struct ScriptFindings {
       why: "unless keepalived.conf names another user, keepalived ran it as that one",
       advice: "write `user: keepalived_script` in place of `root: true`",
       fix: ["grep -n -w -e user -e script_user \(KeepalivedFiles.standard)"])
+  }
+}
+
+extension ClusterConfiguration.Script {
+  /// The title of a finding.
+  fileprivate var subject: String {
+    switch origin {
+    case .tracker(let name): name.rawValue
+    case .hook(let router, _): router.rawValue
+    case .alert: "alerts"
+    }
   }
 }

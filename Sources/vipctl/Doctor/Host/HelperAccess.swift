@@ -52,12 +52,11 @@ public struct HelperAccess {
 /// Whether the user can read the file. Nil if there is no such user, or if the doctor is not root. All of vipd's
 /// processes are in the group vipd.
 func canRead(_ path: String, as user: String) -> Bool? {
-  guard let account = Account(named: user) else { return nil }
-  let groups = account.groups + [groupNumber("vipd") ?? account.group]
+  guard let account = Account(named: user)?.inHelper else { return nil }
   let result = Mutex<Bool?>(nil)
   // A separate thread takes on the user's identity for file access, so that the rest of the doctor stays root.
   HostThread(named: "vipd-as-user") {
-    guard clinux_access_files_as(account.id, account.group, groups, groups.count) else { return }
+    guard clinux_access_files_as(account.id, account.group, account.groups, account.groups.count) else { return }
     result.withLock { $0 = SmallFile.head(path, limit: 1) != nil }
   }?.join()
   return result.withLock { $0 }
