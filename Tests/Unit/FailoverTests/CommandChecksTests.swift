@@ -187,6 +187,18 @@ struct CommandChecksTests {
     #expect(try Self.trio.checks(on: 1).drainRefusals(given: risks) == [])
   }
 
+  @Test("The last open node is not drained as a standby, or toward a closed node")
+  func lastOpenNode() throws {
+    let risks = [vrid(12): HandoverRisks(closedPeers: .init(port: "port 443", nodes: ["n3"]))]
+    let harness = Self.trio
+    let refusal = try #require(harness.checks(on: 1).drainRefusals(given: risks).first)
+    #expect(refusal.awaitedCondition == "port 443 is open on n3")
+    #expect(refusal.message.contains(/if clients do get answers[^;]*--force/))
+    #expect(try harness.checks(on: 0).drainRefusals(given: risks) == [], "its successor is not closed")
+
+    #expect(try harness.after(Self.drain, on: 1).checks(on: 0).drainRefusals(given: risks).count == 1)
+  }
+
   @Test("In a pair without IP contact, both nodes name the holder for a forced drain", arguments: [0, 1])
   func pairWithoutContact(host: Int) throws {
     let risks = [vrid(12): HandoverRisks(standbys: ["n2": .noIPContact("no packets pass")])]

@@ -26,6 +26,13 @@ struct PortSurveyTests {
       other.report.survey(closed: ["swarm1", "swarm2"])
     }
 
+    /// swarm3 is down, and swarm2 has held the address for this long without a survey.
+    mutating func lackSurvey(seconds: Int) {
+      other.age = .seconds(9)
+      local.elections[0].memberRoles["swarm2"] = MemberRole(state: .active, since: .seconds(seconds))
+      successor.report.roles[0].reachability?.portSurvey = nil
+    }
+
     var reports: [String: ClusterView.KnownReport] { ["swarm2": successor, "swarm3": other] }
     var view: ClusterView { clusterView(local, reports: reports) }
   }
@@ -113,6 +120,55 @@ struct PortSurveyTests {
   @Test("A closed port is a risk only if the holder's is open", arguments: riskRows)
   func risk(_ row: Row) {
     #expect(row.situation.view.handoverRisks.values.flatMap(\.standbys.keys) == (row.applies ? ["swarm2"] : []))
+  }
+
+  /// The address has failed back to swarm2, and only the port of swarm1 is open.
+  private static func afterFailback(_ description: String, applies: Bool = false, _ change: (inout Situation) -> Void)
+    -> Row
+  {
+    Row(description, applies: applies) { situation in
+      situation.local.elections[0].holders = ["swarm2"]
+      situation.local.report.roles[0].state = .backup
+      situation.successor.report.roles[0].state = .active
+      situation.local.report.survey(closed: ["swarm2", "swarm3"])
+      situation.successor.report.survey(open: ["swarm1"], closed: ["swarm3"])
+      situation.local.report.roles[0].reachability?.hasSucceeded = true
+      change(&situation)
+    }
+  }
+
+  static let lastOpenRows: [Row] = [
+    afterFailback("`verify` has no result yet", applies: true) { _ in },
+    afterFailback("`verify` fails", applies: true) { $0.local.report.roles[0].reachability?.result = .unreachable },
+    afterFailback("both hold the address for a moment", applies: true) { situation in
+      situation.local.elections[0].holders = ["swarm1", "swarm2"]
+      situation.local.report.roles[0].state = .active
+    },
+    afterFailback("the open standby is drained", applies: true) { situation in
+      situation.successor.report.survey(open: ["swarm1", "swarm3"])
+      situation.other = report(priority: 1, isDrained: true)
+    },
+    afterFailback("only another node has reached the address", applies: true) { situation in
+      situation.local.report.roles[0].reachability?.hasSucceeded = false
+      situation.other.report.roles[0].reachability?.hasSucceeded = true
+    },
+    afterFailback("the holder's first survey is about to arrive", applies: true) { $0.lackSurvey(seconds: 2) },
+    afterFailback("the holder's first survey is overdue") { $0.lackSurvey(seconds: 3) },
+    afterFailback("another standby is open") { $0.successor.report.survey(open: ["swarm1", "swarm3"]) },
+    afterFailback("the holder is open") { $0.other.report.survey(open: ["swarm1", "swarm2"]) },
+    afterFailback("this node is closed too") { $0.closeLocalPort() },
+    afterFailback("this node is unhealthy") { $0.local.report.roles[0].checks = .failing },
+    afterFailback("`verify` succeeds") { $0.local.report.roles[0].reachability?.result = .reachable },
+    afterFailback("`verify` mostly succeeds") { $0.local.report.roles[0].reachability?.result = .unreliable },
+    afterFailback("`verify` has never succeeded") { $0.local.report.roles[0].reachability?.hasSucceeded = false },
+    afterFailback("no `failover`") { $0.local.elections[0].failsOver = false },
+    afterFailback("a database's address") { $0.local.elections[0].followsPrimary = true },
+  ]
+
+  @Test("Clients may depend on the last healthy node whose port is open", arguments: lastOpenRows)
+  func lastOpenNode(_ row: Row) {
+    let closed = row.situation.view.handoverRisks.values.first?.closedPeers
+    #expect(closed?.nodes.first == (row.applies ? "swarm2" : nil))
   }
 
   @Test(

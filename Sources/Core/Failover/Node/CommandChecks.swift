@@ -3,6 +3,7 @@
 import NetworkTypes
 import Peers
 import RouterTypes
+import TextOutput
 import VRRP
 
 /// The checks for `vipctl` commands, on one node at one moment.
@@ -87,16 +88,39 @@ public struct CommandChecks {
     return router.election.chooseSuccessor(for: drained, at: now)
   }
 
-  /// A refusal for each virtual router that a drain would hand to a risky standby.
+  /// A refusal for each virtual router that a drain would leave on a node that clients may not reach.
   public func drainRefusals(given risks: [VRID: HandoverRisks]) -> [HandoverRefusal] {
-    node.routers.filter(\.isActive).compactMap { router in
-      guard case .member(let address) = successorIfDrained(in: router), let risks = risks[router.vrid] else {
-        return nil
-      }
-      let successor = router.name(of: address)
-      guard let risk = risks.standbys[successor] else { return nil }
+    node.routers.compactMap { router in
+      guard let risks = risks[router.vrid] else { return nil }
+      return drainRefusal(in: router, given: risks)
+    }
+  }
+
+  /// The risks may be older than this node's role, if the addresses have just moved.
+  private func drainRefusal(in router: RouterController, given risks: HandoverRisks) -> HandoverRefusal? {
+    let asLastOpenNode = risks.closedPeers.map { refusalOfLastOpenNode(in: router, beside: $0) }
+    guard router.isActive else { return asLastOpenNode }
+    guard case .member(let address) = successorIfDrained(in: router) else {
+      return isHandingOver(router.vrid) ? asLastOpenNode : nil
+    }
+    let successor = router.name(of: address)
+    if let risk = risks.standbys[successor] {
       return refusal(of: successor, in: router, because: risk, suggestsDrain: !risks.alternatives.isEmpty)
     }
+    return risks.closedPeers?.nodes.contains(successor) == true ? asLastOpenNode : nil
+  }
+
+  private func refusalOfLastOpenNode(in router: RouterController, beside closed: HandoverRisks.ClosedPeers)
+    -> HandoverRefusal
+  {
+    let warning = "\(router.configuration.name): \(router.nodeName) may be the last node that can serve clients"
+    // A demotion may bring the addresses here at any moment, and clients then get their answers from this node.
+    let remedy =
+      "check the service and the firewall there; "
+      + "if clients do get answers while another node is the holder, run `vipctl drain --force`"
+    return HandoverRefusal(
+      message: "\(warning), because \(closed.port) is closed on \(closed.nodes.inWords) (\(remedy))",
+      awaitedCondition: "\(closed.port) is open on \(closed.nodes.joined(separator: " or "))")
   }
 
   /// Nil unless the target of a move is a risky standby.

@@ -1,4 +1,4 @@
-/// The standbys of one virtual router that clients probably cannot reach, although the election would choose them.
+/// The nodes of one virtual router that clients probably cannot reach, although the election would choose them.
 ///
 /// The status finds them in the nodes' reports. Only `vipctl drain` and `vipctl move` act on them, by refusing.
 public struct HandoverRisks: Sendable, Equatable {
@@ -12,6 +12,19 @@ public struct HandoverRisks: Sendable, Equatable {
     case noIPContact(String)
   }
 
+  /// The evidence that clients may depend on this node, even while it holds no address.
+  public struct ClosedPeers: Sendable, Equatable {
+    /// The port of `verify`, such as `port 443`.
+    public let port: String
+    /// The live nodes on which that port is closed.
+    public let nodes: [String]
+
+    public init(port: String, nodes: [String]) {
+      self.port = port
+      self.nodes = nodes
+    }
+  }
+
   /// What to do about a standby whose port is closed.
   public static let closedPortAdvice =
     "check its service and its firewall; if the service runs only on the holder, remove `failover`"
@@ -20,10 +33,13 @@ public struct HandoverRisks: Sendable, Equatable {
   public var standbys: [String: Risk]
   /// The healthy standbys to suggest in their place.
   public var alternatives: [String]
+  /// Nil unless this node is the last healthy one whose port is open.
+  public var closedPeers: ClosedPeers?
 
-  public init(standbys: [String: Risk] = [:], alternatives: [String] = []) {
+  public init(standbys: [String: Risk] = [:], alternatives: [String] = [], closedPeers: ClosedPeers? = nil) {
     self.standbys = standbys
     self.alternatives = alternatives
+    self.closedPeers = closedPeers
   }
 }
 

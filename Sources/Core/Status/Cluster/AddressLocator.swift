@@ -118,7 +118,8 @@ struct AddressLocator {
       for node in cutOffStandbys { risks[node] = .noIPContact(missingContact.problem.text) }
     }
     let good = members.filter { $0.isHealthyStandby && risks[$0.node] == nil }
-    return HandoverRisks(standbys: risks, alternatives: good.map(\.node))
+    return HandoverRisks(
+      standbys: risks, alternatives: good.map(\.node), closedPeers: cluster.closedPeers(in: election))
   }
 
   private func successorStatus(holders: [String]) -> SuccessorStatus {

@@ -19,8 +19,10 @@ struct ReportedRole {
   /// Whether the node is demoted in this virtual router.
   var isDemoted: Bool
 
-  /// Whether the node is a Backup that is neither drained nor demoted, and whose checks pass.
-  var isHealthyStandby: Bool { state == .backup && role.fault == nil && role.checks != .failing }
+  /// Whether the node is neither drained nor demoted, and its checks pass.
+  var isHealthy: Bool { role.fault == nil && role.checks != .failing }
+
+  var isHealthyStandby: Bool { state == .backup && isHealthy }
 
   /// Whether the node's `verify` fails while it lacks its link or is behind a closed firewall. Such a failure says
   /// nothing about the holder.

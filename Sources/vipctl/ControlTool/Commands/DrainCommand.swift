@@ -13,7 +13,8 @@ struct DrainCommand: AsyncParsableCommand {
     abstract: "Move this node's addresses to other nodes, and hold them only if no other node can.",
     discussion: """
       This node serves until another one takes over. If none does, this command fails, and the node is not drained. It also \
-      refuses a successor that exchanges no IP packets with this node, or whose port stays closed for 13 s. With `verify` \
+      refuses a successor that exchanges no IP packets with this node, or whose port stays closed for 13 s. On a standby, it \
+      refuses to drain the last healthy node whose port is open. With `verify` \
       in the cluster file, it also reports whether the new holder responds. A drain survives a restart of vipd. Without --for, it ends when the host boots.
 
       With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \

@@ -39,6 +39,23 @@ struct RiskyHandoverTests {
     }
   }
 
+  @Test("The last open node is not drained, although the address has failed back to a closed one")
+  func lastOpenNode() async throws {
+    try await Cluster.withReachableAddress(Self.failingOver, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("drain", on: "n1")
+      try cluster["n1"].filterInput("tcp dport 80 drop")
+      try await cluster.wait(until: "n2 finds the port closed") {
+        try cluster.vipctl("status", "--json", on: "n2").output.contains(/"closed_nodes"\W+n1/)
+      }
+      try cluster.command("resume", on: "n1")
+      try await cluster.wait(until: "the address fails back") { try cluster.router(on: "n2").state == .backup }
+      let drain = try cluster.vipctl("drain", on: "n2")
+      #expect(drain.status == .exited(1) && drain.output.contains("waiting until port 80 is open on n1"), "\(drain)")
+      #expect(try cluster.status("n2").drain == nil)
+      try await cluster.holder(is: "n2")
+    }
+  }
+
   @Test("Behind an allow-list, drain and move succeed with a note")
   func allowList() async throws {
     try await Cluster.with(Self.failingOver, on: .lan(nodes: 2), daemons: false) { cluster in
