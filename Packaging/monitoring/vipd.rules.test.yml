@@ -47,7 +47,7 @@ tests:
           - exp_labels: {severity: info, cluster: c, kind: drained_node, node: a}
             exp_annotations:
               summary: "c: a has been drained for a day"
-              action: "`vipctl resume` on that node, if it was forgotten."
+              action: "`vipctl resume` on that node, when its maintenance is over."
 
   - name: an address that moves away and back is no alert, but three times in an hour is one
     interval: 1m

@@ -83,7 +83,7 @@ groups:
         labels: {severity: info}
         annotations:
           summary: "{{ $labels.cluster }}: {{ $labels.node }} has been drained for a day"
-          action: "`vipctl resume` on that node, if it was forgotten."
+          action: "`vipctl resume` on that node, when its maintenance is over."
       # A vipd that does not run cannot report that itself.
       - alert: VipdDown
         expr: up{job=~".*vipd.*"} == 0

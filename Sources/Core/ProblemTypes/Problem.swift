@@ -254,3 +254,8 @@ extension Problem.Kind {
   /// A check that could not run.
   public static let notChecked: Self = "not_checked"
 }
+
+extension Problem {
+  /// The condition in the advice for a restart that moves the addresses, as one with a changed cluster file does.
+  public static let restartCondition = "if the node is the holder, first check that its successor is ready"
+}

@@ -54,8 +54,9 @@ struct DrainCommands {
     let pinned = driver.node.routers.filter(\.participation.isPinned).map(\.configuration)
     let demoted = driver.node.routers.filter { $0.participation.demotion != nil }.map(\.configuration)
     guard drains.current != nil || !pinned.isEmpty || !demoted.isEmpty else {
-      let hint = driver.checks.pinnedNode.map { " (an admin has moved addresses to \($0): run this there)" } ?? ""
-      return "\(context.name) was not drained\(hint)"
+      let outcome = "\(context.name) was not drained"
+      guard let target = driver.checks.pinnedNode else { return outcome }
+      return "\(outcome) (an admin has moved addresses to \(target): if the reason for that is gone, run this there)"
     }
     var effects: [String] = []
     if drains.current != nil { effects.append("\(context.name) rejoined the election") }
@@ -77,12 +78,12 @@ struct DrainCommands {
 
   private nonisolated(nonsending) func requirePossible(_ request: DrainRequest) async throws(ControlFailure) {
     if request.waits, let cause = await obstacleToWaiting() {
-      throw refusal("\(cause). To drain it anyway, run `vipctl drain` without --wait")
+      throw refusal("\(cause). If your clients can reconnect, run `vipctl drain` without --wait")
     }
     try context.requireRunning()
     guard !request.isForced else { return }
     if let obstacle = driver.checks.drainObstacle {
-      throw refusal("\(obstacle); `vipctl status` says why, and `vipctl drain --force` gives up the addresses anyway")
+      throw refusal("\(obstacle); \(driver.checks.drainAdvice)")
     }
     if let failure = ControlFailure(driver.checks.drainRefusals(given: risks), prefix: refusalPrefix) { throw failure }
   }

@@ -93,7 +93,8 @@ enum Credentials {
   }
 
   private static func credential(_ name: String, _ subject: String) throws(LoadFailure) -> [UInt8] {
-    let fix = "add LoadCredential=\(name):PATH to vipd's unit, and restart vipd"
+    let fix =
+      "add LoadCredential=\(name):PATH to vipd's unit, and restart vipd; \(Problem.restartCondition)"
     guard let directory else {
       throw LoadFailure("\(subject): there are no credentials (\(fix))")
     }

@@ -69,7 +69,8 @@ final class Reloader {
   var pendingRestart: Problem? {
     guard context.cluster.control != runningControl else { return nil }
     return Problem(
-      .restartNeeded, "changes under 'control' take effect when vipd is restarted", advice: "restart vipd there")
+      .restartNeeded, "changes under 'control' take effect when vipd is restarted",
+      advice: "restart vipd there; \(Problem.restartCondition)")
   }
 
   /// The problem of a node that the file does not name; nil if the file names it.
@@ -137,7 +138,7 @@ final class Reloader {
     guard !allowsRoot, file.helpers(on: context.name).contains(.root) else { return }
     throw ControlFailure(
       "\(source.path): vipd has given up root, because the file had no 'root' or 'user' at startup "
-        + "(drain this node, and restart vipd as root)")
+        + "(drain this node, and restart vipd as root; \(Problem.restartCondition))")
   }
 
   /// Throws if the running daemon cannot apply `cluster`. Otherwise the kernel's packet filter now passes the
@@ -145,7 +146,9 @@ final class Reloader {
   private func validateAndWidenFilter(_ cluster: ClusterConfiguration) throws(ControlFailure) {
     let hostAddresses = Set(driver.node.host.interfaces.flatMap(\.addresses).map(\.ip))
     if cluster.node(named: context.name) == nil, let renamed = try? cluster.node(holding: hostAddresses) {
-      throw ControlFailure("\(source.path): this node, \(context.name), is now called \(renamed.name) (restart vipd)")
+      throw ControlFailure(
+        "\(source.path): this node, \(context.name), is now called \(renamed.name) (restart vipd; \(Problem.restartCondition))"
+      )
     }
     let routers = cluster.virtualRouters(for: context.name)
     if let reason = driver.checks.rejection(of: routers) {

@@ -200,7 +200,7 @@ struct LivePageTests {
       #expect(try browser.run("return document.activeElement.selectedOptions[0].text") == "10 minutes")
 
       #expect(try cluster["n3"].run(Programs.beside("vipctl"), ["drain"]).status.isSuccess)
-      try await see("drained by an admin (vipctl resume there)", on: "n3", in: browser)
+      try await see("drained by an admin (vipctl resume there when its maintenance is over)", on: "n3", in: browser)
 
       #expect(try loads(after: .hook, in: browser))
       #expect(try !loads(after: .init(rawValue: "unknown"), in: browser))

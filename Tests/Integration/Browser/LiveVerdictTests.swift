@@ -45,7 +45,10 @@ struct LiveVerdictTests {
       #expect(try ShopFixture.vipctl("drain", on: "web1", cluster).status.isSuccess)
       try await ShopFixture.read(
         "drained", on: "web3",
-        ["web1: drained by an admin (`vipctl resume` there)", "10.0.10.39 healthy ingress web2"],
+        [
+          "web1: drained by an admin (`vipctl resume` there when its maintenance is over)",
+          "10.0.10.39 healthy ingress web2",
+        ],
         probe: 1, cluster, browser)
       try await cluster.wait(until: "web3 knows the move") {
         try ShopFixture.vipctl("history", on: "web3", cluster).output.screenWords.contains(

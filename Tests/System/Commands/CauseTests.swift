@@ -47,12 +47,13 @@ struct CauseTests {
       try await expect("an admin drained n2", from: "n2", to: "n1")
 
       try await cluster.awaitStatus(on: "n1", saying: "n2 is drained")
-      let hint = "n2 is drained: to end that, run `vipctl resume` on n2"
+      let hint = "n2 is drained by an admin (run `vipctl resume` on n2 when its maintenance is over)"
       #expect(try cluster.vipctl("resume", on: "n1").output == "n1 was not drained\n\(hint)\n")
       let refusal = try cluster.vipctl("move", "n2", on: "n1")
       #expect(refusal.status == .exited(1) && refusal.output.contains(hint))
       let drain = try cluster.vipctl("drain", on: "n1")
       #expect(drain.status == .exited(1) && drain.output.contains(hint))
+      #expect(drain.output.contains("wait until another node is ready, or repair it"))
     }
   }
 

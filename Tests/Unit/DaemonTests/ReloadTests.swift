@@ -196,7 +196,7 @@ import VRRP
       Issue.record("accepted")
       return
     }
-    #expect(failure.error.contains("this node, n1, is now called n4 (restart vipd)"))
+    #expect(failure.error.contains("this node, n1, is now called n4 (restart vipd; if the node is the holder"))
     await harness.end()
   }
 

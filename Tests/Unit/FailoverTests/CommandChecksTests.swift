@@ -38,6 +38,19 @@ struct CommandChecksTests {
     #expect(checks.moveObstacle(vrid(12), to: "n2") == moveObstacle)
   }
 
+  @Test(
+    "A refusal names --force only if another node would take the addresses, and then with its condition and its risk",
+    arguments: [(failedCheck, true), (drain, true), (forcedDrain, false), (.stop, false)] as [(NodeEvent, Bool)])
+  func forceAdvice(after event: NodeEvent, takesOver: Bool) throws {
+    var harness = Self.pair.after(event, on: 1)
+    let advice = try harness.checks(on: 0).drainAdvice
+    #expect(advice.contains("--force") == takesOver)
+    #expect(advice.contains(/if a client gets answers directly from n2, .*clients may get no answer/) == takesOver)
+    harness.tell(0, Self.forcedDrain)
+    harness.run(for: .seconds(2))
+    #expect(try harness.checks(on: 1).isHolder("n2", of: vrid(12)) == takesOver)
+  }
+
   @Test("A drained holder that waits for an unhealthy standby says so, and a standby can always be drained")
   func repeatedDrain() throws {
     let harness = Self.pair.after(Self.failedCheck, on: 1).after(Self.drain, on: 0)
@@ -199,13 +212,18 @@ struct CommandChecksTests {
     #expect(try harness.after(Self.drain, on: 1).checks(on: 0).drainRefusals(given: risks).count == 1)
   }
 
-  @Test("In a pair without IP contact, both nodes name the holder for a forced drain", arguments: [0, 1])
+  @Test("Two live nodes without IP contact blame neither, and name the test for a forced drain", arguments: [0, 1])
   func pairWithoutContact(host: Int) throws {
+    var withDeadNode = Self.trio
+    withDeadNode.hosts[2].node = nil
+    withDeadNode.run(for: .seconds(4))
     let risks = [vrid(12): HandoverRisks(standbys: ["n2": .noIPContact("no packets pass")])]
     let expected =
-      "\(Self.noContact); if n1 is at fault instead, `vipctl drain --force` on n1 moves the addresses, "
-      + "but if it is not, that cuts off all clients)"
-    #expect(try Self.pair.checks(on: host).moveRefusal(vrid(12), to: "n2", given: risks)?.message == expected)
+      "ingress: no packets pass (connect to each node's own address from a client; if only n2 answers, run "
+      + "`vipctl drain --force` on n1; otherwise repair the network, because a move may cut off all clients)"
+    for harness in [Self.pair, withDeadNode] {
+      #expect(try harness.checks(on: host).moveRefusal(vrid(12), to: "n2", given: risks)?.message == expected)
+    }
   }
 
   // MARK: Whether a command has taken effect

@@ -185,6 +185,9 @@ struct DemotionRuleTests {
     func expectAdvice(endingIn ending: String) {
       let advice = situation.view.summary.problems.first?.fix.advice ?? ""
       #expect(advice.hasSuffix(ending))
+      for clause in advice.split(separator: "; ") where clause.contains("`vipctl") {
+        #expect(clause.hasPrefix("if clients get no answer"))
+      }
     }
     expectAdvice(endingIn: "`vipctl drain` there moves the address")
     situation.changeStandbys { $0.report.roles[0].fault = .init("proxy fails", .outage) }
@@ -204,7 +207,7 @@ struct DemotionRuleTests {
     situation.local.report.roles[0].fault = .init("proxy fails", .outage)
     expectAdvice(endingIn: "`vipctl resume` on swarm3 to end its demotion")
     situation.other.report.isDrained = true
-    expectAdvice(endingIn: "`vipctl resume` on swarm3 if its maintenance is over")
+    expectAdvice(endingIn: "`vipctl resume` on swarm3, provided that its maintenance is over")
   }
 
   @Test("An outage survey reaches the holder, also if no node is open", arguments: [nil, [], ["swarm2"]])

@@ -122,6 +122,20 @@ struct PortSurveyTests {
     #expect(row.situation.view.handoverRisks.values.flatMap(\.standbys.keys) == (row.applies ? ["swarm2"] : []))
   }
 
+  @Test("The line about a drained node says if its port is closed, which is neither a new problem nor an alert")
+  func drainedAndClosed() {
+    var closed = Situation()
+    closed.successor = report(priority: 1, isDrained: true)
+    var open = closed
+    open.other.report.survey(open: ["swarm1", "swarm2"])
+    #expect(
+      closed.view.summary.problems.map(\.text) == [
+        "drained by an admin; port 443 is closed there, so clients may get no answer if it takes over"
+      ])
+    #expect(open.view.summary.problems.map(\.text) == ["drained by an admin"])
+    #expect(AlertState(closed.view) == AlertState(open.view))
+  }
+
   /// The address has failed back to swarm2, and only the port of swarm1 is open.
   private static func afterFailback(_ description: String, applies: Bool = false, _ change: (inout Situation) -> Void)
     -> Row

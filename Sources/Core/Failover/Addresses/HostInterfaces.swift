@@ -77,7 +77,7 @@ public struct HostInterfaces: Sendable {
   func leftovers(besides virtual: Set<IPAddress>) -> [String] {
     let leftovers = present.ours.filter { place in !virtual.contains(place.ip) && !present.isLeased(place) }
     return leftovers.map { place in
-      "\(place.address) was added by a vipd, has no lease, and is not in the cluster file (remove it with `ip address del`)"
+      "\(place.address) was added by a vipd, has no lease, and is not in the cluster file (if no client uses it, remove it with `ip address del`)"
     }
   }
 

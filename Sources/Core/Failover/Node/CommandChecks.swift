@@ -68,6 +68,18 @@ public struct CommandChecks {
     return obstacles.isEmpty ? nil : obstacles.joined(separator: "; ")
   }
 
+  /// What to do about a ``drainObstacle``. It names a forced drain only if every address would then have a holder.
+  public var drainAdvice: String {
+    let advice = "wait until another node is ready, or repair it (`vipctl status` says what is wrong)"
+    var successors: [String] = []
+    for router in node.routers where router.isActive && drainObstacle(in: router) != nil {
+      guard case .member(let address) = router.election.chooseSuccessor(for: .absent, at: now) else { return advice }
+      successors.append(router.name(of: address))
+    }
+    return "\(advice); if a client gets answers directly from \(successors.uniqued.inWords), "
+      + "you can run `vipctl drain --force`; without that test, clients may get no answer there"
+  }
+
   private func drainObstacle(in router: RouterController) -> String? {
     let peers = node.members.filter { mayHold($0, in: router) }
     let weaknesses = peers.compactMap { weakness(of: $0, in: router) }
@@ -146,18 +158,20 @@ public struct CommandChecks {
       return HandoverRefusal(
         message: "\(warning), because \(port) is closed on \(successor) (\(remedy))",
         awaitedCondition: "\(port) is open on \(successor)")
-    case .noIPContact(let cause):
-      // A pair cannot tell which node is at fault, and a holder that is must be able to leave.
-      let isPair = node.members.count(where: \.isConfigured) == 1
-      let holder = router.holders(at: now).first ?? "the holder"
-      let lastResort =
-        "; if \(holder) is at fault instead, `vipctl drain --force` on \(holder) moves the addresses, "
-        + "but if it is not, that cuts off all clients"
+    case .noIPContact(let cause) where hasThirdLiveNode:
       return HandoverRefusal(
-        message: "\(warning), because \(cause) (repair \(successor)\(isPair ? lastResort : detour))",
-        awaitedCondition: nil)
+        message: "\(warning), because \(cause) (repair \(successor)\(detour))", awaitedCondition: nil)
+    case .noIPContact(let cause):
+      // Two nodes cannot tell which one is at fault, and a holder that is must be able to leave.
+      let holder = router.holders(at: now).first ?? "the holder"
+      let remedy =
+        "connect to each node's own address from a client; if only \(successor) answers, "
+        + "run `vipctl drain --force` on \(holder); otherwise repair the network, because a move may cut off all clients"
+      return HandoverRefusal(message: "\(name): \(cause) (\(remedy))", awaitedCondition: nil)
     }
   }
+
+  private var hasThirdLiveNode: Bool { node.members.count { $0.isConfigured && $0.isAlive(at: now) } >= 2 }
 
   public func isHandingOver(_ vrid: VRID) -> Bool { node.routers[vrid]?.election.phase.handover != nil }
 

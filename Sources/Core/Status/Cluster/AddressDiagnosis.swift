@@ -69,16 +69,23 @@ struct AddressDiagnosis {
 
   private func advice(forUnreachable holder: String) -> String {
     let repair = "check the service and the firewall on \(holder)"
+    guard let escape = commands(toLeave: holder) else { return repair }
+    // A standby whose own network is broken cannot reach a good holder either.
+    return "\(repair); if clients get no answer either, \(escape)"
+  }
+
+  /// How to move the addresses to a better node; nil if there is none.
+  private func commands(toLeave holder: String) -> String? {
     if let standby = standbyToResume {
       // A holder that is drained or demoted hands over as soon as a standby is healthy.
       let needsDrain = cluster.member(holder, in: router)?.role.fault == nil
-      return "\(repair); \(advice(toResume: standby))" + (needsDrain ? ", and then `vipctl drain` on \(holder)" : "")
+      return advice(toResume: standby) + (needsDrain ? ", and then `vipctl drain` on \(holder)" : "")
     }
     if let next = location.successor.node, location.risks.standbys[next] != nil {
-      return location.risks.alternatives.first.map { "\(repair); `vipctl move \($0)` moves the address" } ?? repair
+      return location.risks.alternatives.first.map { "`vipctl move \($0)` moves the address" }
     }
     let mayAcceptDrain = members.contains(where: \.isHealthyStandby) || location.successor.isUnknown
-    return mayAcceptDrain ? "\(repair); `vipctl drain` there moves the address" : repair
+    return mayAcceptDrain ? "`vipctl drain` there moves the address" : nil
   }
 
   /// A standby that only a demotion or a drain keeps from serving; nil if there is none, or if another one is healthy.
@@ -96,7 +103,8 @@ struct AddressDiagnosis {
 
   private func advice(toResume standby: ReportedRole) -> String {
     let command = "run `vipctl resume` on \(standby.node)"
-    return standby.known.report.isDrained ? "\(command) if its maintenance is over" : "\(command) to end its demotion"
+    return standby.known.report.isDrained
+      ? "\(command), provided that its maintenance is over" : "\(command) to end its demotion"
   }
 
   // MARK: The state
@@ -201,7 +209,7 @@ struct AddressDiagnosis {
     let condition = standby.known.report.isDrained ? "drained" : "demoted"
     return location.problem(
       .unhealthyHolder, .critical, "\(text); \(standby.node) passes its checks, but is \(condition)",
-      advice: advice(toResume: standby))
+      advice: "if clients get no answer, \(advice(toResume: standby))")
   }
 
   /// Why an unhealthy holder still has the addresses.

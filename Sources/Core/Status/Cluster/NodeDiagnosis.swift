@@ -57,11 +57,21 @@ struct NodeDiagnosis {
       problem.node = node
       // If the same check passes on another node, its keys are right.
       if problem.kind == .tracker, passesOnAnyNode(tracker: problem.subject) { problem.fix.advice = nil }
+      if problem.kind == .drainedNode { problem.text += closedPortWarning(for: node) }
       // On the holder, a missing address, a failed hook, or a missing Swarm task affects clients, so it is critical.
       let affectsService = [.failedHook, .missingAddress, .swarm].contains(problem.kind)
       if affectsService, let router = problem.virtualRouter, held.contains(router) { problem.severity = .critical }
       return problem
     }
+  }
+
+  /// The end of the sentence about a drained node to which the addresses should not fail back; empty for other nodes.
+  private func closedPortWarning(for node: String) -> String {
+    let affected = cluster.local.elections.filter { cluster.closedNodes(in: $0).contains(node) }
+    let ports = affected.map(\.verifiedPortInWords).uniqued
+    guard !ports.isEmpty else { return "" }
+    let verb = ports.count == 1 ? "is" : "are"
+    return "; \(ports.inWords) \(verb) closed there, so clients may get no answer if it takes over"
   }
 
   private func passesOnAnyNode(tracker name: String?) -> Bool {

@@ -52,7 +52,7 @@ extension StatusSnapshot {
     }
     let kept = routers.filter { $0.awaitsHealthySuccessor(at: now) }.map(\.configuration.name)
     if !kept.isEmpty { text += "; until another node is healthy, it keeps \(kept.inWords)" }
-    return Problem(.drainedNode, text, advice: "`vipctl resume` there")
+    return Problem(.drainedNode, text, advice: "`vipctl resume` there when its maintenance is over")
   }
 
   private func demotionProblem(in router: RouterController) -> Problem? {

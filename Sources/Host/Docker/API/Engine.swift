@@ -156,7 +156,8 @@ public struct Engine: Sendable {
   private var staleMount: ConnectionFailure? {
     var file = stat()
     guard stat(socket, &file) == 0, file.st_nlink == 0 else { return nil }
-    let reason = "the host has removed the socket that is mounted at \(socket) (restart vipd's container)"
+    let reason =
+      "the host has removed the socket that is mounted at \(socket) (restart vipd's container; if the node is the holder, first check that its successor is ready)"
     return ConnectionFailure(reason: reason, code: ECONNREFUSED)
   }
 

@@ -57,7 +57,7 @@ struct DrainCommand: AsyncParsableCommand {
       hints: \.resumeHintsForSuccessors)
     let before = try await request.run(from: status).before
     let moved = before.clusterSummary.addresses.filter { $0.holders.contains(before.node) }
-    let remedy = "`vipctl resume` on \(before.node) ends the drain"
+    let remedy = "run `vipctl resume` on \(before.node) to end the drain"
     try await NewHolderCheck(client: daemon.client, moved: moved, remedy: remedy, outlastsDemotion: true).run()
     // Verifying takes seconds, in which another admin may have resumed this node.
     let hasVerified = moved.contains { $0.outsideView != nil }
@@ -74,7 +74,7 @@ struct DrainCommand: AsyncParsableCommand {
     for problem in summary.problems
     where successors.contains(problem.node) && problem.kind == .connections {
       throw failure(
-        "\(before.node) was not drained: \(problem). To drain it anyway, run `vipctl drain` without --wait")
+        "\(before.node) was not drained: \(problem). If your clients can reconnect, run `vipctl drain` without --wait")
     }
   }
 
@@ -187,9 +187,13 @@ extension NodeStatus {
   /// What to run on a node that is drained or demoted; nil if it is neither. Only the nodes' reports tell those states
   /// from a failed check, so the daemon's own refusals cannot.
   func resumeHint(for node: String) -> String? {
-    let kinds = clusterSummary.problems.filter { $0.node == node }.map(\.kind)
+    let problems = clusterSummary.problems.filter { $0.node == node }
     let command = "run `vipctl resume` on \(node)"
-    if kinds.contains(.demoted) { return printable("\(node) is demoted: repair it, then \(command)") }
-    return kinds.contains(.drainedNode) ? printable("\(node) is drained: to end that, \(command)") : nil
+    if let drain = problems.first(where: { $0.kind == .drainedNode }) {
+      let repair = problems.contains { $0.kind == .demoted } ? "it is also demoted, so repair it first; " : ""
+      return printable("\(node) is \(drain.text) (\(repair)\(command) when its maintenance is over)")
+    }
+    guard problems.contains(where: { $0.kind == .demoted }) else { return nil }
+    return printable("\(node) is demoted (check its service and its firewall; after the repair, \(command))")
   }
 }

@@ -19,7 +19,7 @@ struct NewHolderCheck {
 
   /// Prints a line for each moved virtual router that has `verify`.
   ///
-  /// - Throws: If a new holder does not answer, or is demoted for that reason. This does not undo the command.
+  /// - Throws: If no node reaches a new holder, or if it is demoted for that reason. This does not undo the command.
   func run() async throws {
     let names = moved.filter { $0.outsideView != nil }.map(\.virtualRouter)
     guard !names.isEmpty else { return }
@@ -32,7 +32,8 @@ struct NewHolderCheck {
       summary = try await client.status().clusterSummary
       // The addresses leave a demoted node, so the results that follow would be about another holder.
       if let demotion = demotions(in: summary).first(where: { !oldDemotions.contains($0) }) {
-        throw CommandFailure(printable(outlastsDemotion ? "\(demotion); \(remedy)" : "\(demotion)"))
+        throw CommandFailure(
+          printable(outlastsDemotion ? "\(demotion); if clients get no answer, \(remedy)" : "\(demotion)"))
       }
       addresses = summary.addresses.filter { names.contains($0.virtualRouter) }
     } while .now < end && !addresses.allSatisfy(answersOnNewHolder)
@@ -46,10 +47,18 @@ struct NewHolderCheck {
       let note = "note: `verify` has never succeeded for \(address.title), so test the new holder from a client"
       Terminal.write(printable(note) + "\n")
     }
-    let failed = silent.filter { !summary.isOnlyUnverified($0) }.map(\.affectedTitle)
+    let failed = silent.filter { !summary.isOnlyUnverified($0) }.map(failure(of:))
     guard failed.isEmpty else {
-      throw CommandFailure(printable("\(failed.inWords): the new holder does not answer (\(remedy))"))
+      throw CommandFailure(printable("\(failed.joined(separator: "; ")) (if clients cannot either, \(remedy))"))
     }
+  }
+
+  /// Names the nodes that have tried, because the fault may be theirs, and not the new holder's.
+  private func failure(of address: AddressSummary) -> String {
+    let results = address.outsideView?.nodes ?? [:]
+    let observers = results.filter(\.value.isFailure).keys.sorted()
+    let target = "\(address.affectedTitle) on \(address.holders.first ?? "any node")"
+    return observers.isEmpty ? "no other node can reach \(target)" : "\(observers.inWords) cannot reach \(target)"
   }
 
   private func demotions(in summary: ClusterSummary) -> [Problem] {

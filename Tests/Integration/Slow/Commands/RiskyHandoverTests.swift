@@ -44,9 +44,7 @@ struct RiskyHandoverTests {
     try await Cluster.withReachableAddress(Self.failingOver, on: .lan(nodes: 2)) { cluster in
       try cluster.command("drain", on: "n1")
       try cluster["n1"].filterInput("tcp dport 80 drop")
-      try await cluster.wait(until: "n2 finds the port closed") {
-        try cluster.vipctl("status", "--json", on: "n2").output.contains(/"closed_nodes"\W+n1/)
-      }
+      try await cluster.awaitStatus(on: "n2", saying: "port 80 is closed there", "when its maintenance is over")
       try cluster.command("resume", on: "n1")
       try await cluster.wait(until: "the address fails back") { try cluster.router(on: "n2").state == .backup }
       let drain = try cluster.vipctl("drain", on: "n2")
@@ -115,7 +113,7 @@ struct RiskyHandoverTests {
         try await cluster.inject(.portDropsIP, on: "n1")
         try await cluster.awaitStatus(on: "n1", saying: "n2, not ready")
         let advice = try cluster.expectRefusals(
-          on: ["n1"], saying: "either node may be at fault", "cuts off all clients")
+          on: ["n1"], saying: "either node may be at fault", "if only n2 answers", "cut off all clients")
         #expect(advice.allSatisfy { $0 == ["`vipctl drain --force` on n1"] })
         try cluster.command("drain", "--force", on: "n1")
       }

@@ -210,7 +210,9 @@ struct DemotionTests {
       try await cluster.awaitStatus(on: "n1", saying: "reachable from n1 and n2")
       try cluster["n2"].perform("touch /run/slow")
       try cluster["n2"].filterInput(closedVirtualPort)
-      #expect(try cluster.vipctl("move", "n2", on: "n1").output.contains("the new holder does not answer"))
+      #expect(
+        try cluster.vipctl("move", "n2", on: "n1").output.contains(
+          "cannot reach 10.0.10.39 on n2 (if clients cannot either, "))
       try await cluster.expectOnlyDemotions(of: [])
       try cluster["n2"].perform("rm /run/slow")
       try await cluster.wait(until: "the script on n1 has the cause") {
