@@ -9,9 +9,9 @@ extension Sequence where Element: Hashable {
 }
 
 extension [String] {
-  /// The list as part of a sentence: `web1, web2 and web3`
+  /// The list as part of a sentence: `web1, web2, and web3`
   public var inWords: String {
     guard count > 1, let last else { return first ?? "" }
-    return dropLast().joined(separator: ", ") + " and " + last
+    return dropLast().joined(separator: ", ") + (count > 2 ? ", and " : " and ") + last
   }
 }

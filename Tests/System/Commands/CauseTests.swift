@@ -57,6 +57,28 @@ struct CauseTests {
     }
   }
 
+  @Test("Each history names all failed checks, even if their details do not fit")
+  func severalChecks() async throws {
+    let missing = "/run/" + String(repeating: "x", count: 100)
+    let file = ClusterFile(trackers: [
+      "a": "file: \(missing)a, weight: -5", "b": "file: \(missing)b, weight: -5", "c": "file: /run/up, weight: -120",
+    ])
+    try await Cluster.with(file, on: .lan(nodes: 2), daemons: false) { cluster in
+      for node in cluster.testbed.nodes { try node.perform("touch /run/up") }
+      try cluster.startAll()
+      try await cluster.holder(is: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "n2, not ready")
+      try cluster["n1"].perform("rm /run/up")
+      for node in ["n1", "n2"] {
+        try await cluster.wait(until: "the history of \(node) names the checks, and marks the cut") {
+          try cluster.moves(on: node).contains {
+            $0.cause.hasPrefix("a, b, and c failed on n1: /run/") && $0.cause.hasSuffix("…")
+          }
+        }
+      }
+    }
+  }
+
   @Test("The debug log has the checks, the members, and the steps of a handover, but no output of a check")
   func debugLog() async throws {
     try await Cluster.with(Self.file, on: .lan(nodes: 2), daemons: false) { cluster in

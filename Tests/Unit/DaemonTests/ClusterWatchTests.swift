@@ -126,7 +126,7 @@ final class ClusterWatchTests {
     let known = try #require(await receive(message.encoded))
     #expect(known.roles.map(\.name) == ["ingress"])
     #expect(known.roles[0].activeNode == nil && known.roles[0].began == nil)
-    #expect(known.health.problems.map(\.text) == Array(repeating: String(repeating: "x", count: 200), count: 16))
+    #expect(known.health.problems.map(\.text) == Array(repeating: String(repeating: "x", count: 199) + "…", count: 16))
     let record = daemon.history.log.record
     #expect(record.others?.map(\.message) == ["transition 1"])
   }

@@ -29,11 +29,14 @@ struct UnusualMessageTests {
     #expect(read.succession[ip("10.0.0.1")] == .priority)
   }
 
-  @Test("A cause is cut to 120 bytes, between characters", arguments: [(118, 120), (119, 119)])
-  func longCause(letters: Int, sentBytes: Int) {
+  @Test(
+    "A cause is cut to 120 bytes, between characters, and the cut is marked",
+    arguments: [("éé", "éé"), ("ééa", "…"), ("abcde", "a…")])
+  func longCause(ending: String, sentEnding: String) {
+    let start = String(repeating: "a", count: 116)
     var report = report
-    report.cause = String(repeating: "a", count: letters) + "é"
-    #expect(report.wire.cause.utf8.count == sentBytes)
+    report.cause = start + ending
+    #expect(report.wire.cause == start + sentEnding)
   }
 
   @Test(

@@ -3,6 +3,7 @@
 import NetworkTypes
 import Peers
 import RouterTypes
+import TextOutput
 import VRRP
 
 /// What this node knows at the moment of a transition.
@@ -116,13 +117,9 @@ struct MoveCauses {
 extension Participation {
   /// What is wrong with this node, in a few words; nil if it is healthy.
   func unhealthyCause(_ inputs: RouterInputs) -> String? {
-    let configuration = inputs.configuration
     let conditions = inputs.conditions
     let nodeName = inputs.nodeName
-    let failed = conditions.failedTrackers(of: configuration).map { tracker in
-      "\(tracker) failed on \(nodeName)" + (conditions.trackers[tracker]?.detail.map { ": \($0)" } ?? "")
-    }
-    let failures = failed.isEmpty ? nil : failed.joined(separator: "; ")
+    let failures = inputs.failedChecks
     switch conditions.isStarted ? blocker : .stopped {
     case nil: return failures ?? demotion.map { "\(nodeName) was demoted, because \($0.cause)" }
     case .stopped: return "vipd on \(nodeName) was stopped"
@@ -135,5 +132,16 @@ extension Participation {
     case .trackerDown, .unhealthy: return failures ?? "a check failed on \(nodeName)"
     case let blocker?: return "\(nodeName): \(blocker.sentence)"
     }
+  }
+}
+
+extension RouterInputs {
+  /// `dockerd and proxy failed on web1: …`; nil if no check fails. The names come first, because a long cause is cut.
+  fileprivate var failedChecks: String? {
+    let names = conditions.failedTrackers(of: configuration)
+    guard !names.isEmpty else { return nil }
+    let summary = "\(names.inWords) failed on \(nodeName)"
+    let details = names.compactMap { conditions.trackers[$0]?.detail }.uniqued
+    return details.isEmpty ? summary : "\(summary): \(details.joined(separator: "; "))"
   }
 }

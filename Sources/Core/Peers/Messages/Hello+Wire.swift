@@ -133,9 +133,11 @@ extension Hello.RouterReport {
   }
 
   private static func shortened(_ cause: String) -> String {
+    guard cause.utf8.count > maxCauseBytes else { return cause }
+    let ellipsis = "…"
     var text = cause
-    while text.utf8.count > maxCauseBytes { text.unicodeScalars.removeLast() }
-    return text
+    while text.utf8.count + ellipsis.utf8.count > maxCauseBytes { text.unicodeScalars.removeLast() }
+    return text + ellipsis
   }
 }
 

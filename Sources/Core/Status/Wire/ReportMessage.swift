@@ -76,8 +76,11 @@ extension NodeReport {
   /// The longest text in a report, in Unicode scalars.
   private static let maxTextLength = 200
 
-  /// Truncates a text to the limit for reports, and makes it safe to print.
-  static func short(_ text: String) -> String { printable(String(text.unicodeScalars.prefix(maxTextLength))) }
+  /// Truncates a text to the limit for reports, marks the cut, and makes it safe to print.
+  static func short(_ text: String) -> String {
+    guard text.unicodeScalars.count > maxTextLength else { return printable(text) }
+    return printable(String(text.unicodeScalars.prefix(maxTextLength - 1))) + "…"
+  }
 
   /// The report as it is sent to peers, with its texts and lists truncated.
   var limited: NodeReport {
