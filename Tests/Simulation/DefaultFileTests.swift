@@ -64,6 +64,17 @@ struct DefaultFileTests {
     }
   }
 
+  @Test("A holder that receives nothing is replaced after 5 to 8 s")
+  func deafHolder() throws {
+    let events = """
+      at 20s: cut b > a
+        expect a active for r within 4.9s
+        expect a and b active for r within 8s
+      at 30s: heal
+      """
+    #expect(try scenario(events).run().violations == [])
+  }
+
   @Test("The sixth failover of a drill is as fast as the first")
   func drill() throws {
     let rounds = (0..<6).map { round in

@@ -29,6 +29,8 @@ struct KeptConnectionTests {
       try cluster.command("move", "n3", on: "n2")
       try await cluster.restart("n3")
       try await cluster.stop("n2")
+      let rules = try cluster["n2"].shell("nft list ruleset")
+      #expect(rules.contains("\(Cluster.address) timeout 16s"), "a stop keeps connections for 15 s, plus a margin")
       try cluster.start("n2")
       try await check(holder: "n3")
       for node in ["n1", "n3"] { try cluster.command("resume", on: node) }

@@ -31,11 +31,27 @@ import VRRP
     #expect(router.transport == .unicast)
     #expect(router.checksum == .auto)
     #expect(router.minimumHopLimit == 255)
+    #expect(router.timeout == .seconds(30))
     #expect(router.interface == nil && router.password == nil)
     #expect([router.isLeased, router.releasesWhenUnhealthy] == [true, false])
     #expect(router.trackers == [.init(tracker: TrackerName("docker")!, weight: -11, isAutomatic: true)])
     #expect(cluster.control == .init(socket: "/run/vipd/vipd.sock", listen: .standard))
     #expect(cluster.control.listen?.description == "127.0.0.1:9112")
+  }
+
+  @Test("Failed checks are ignored for 2 to 5 s after a takeover's script, except with a `primary` check")
+  func restartTimes() throws {
+    func restartTime(_ keys: String, notify: String = "[/bin/x]") throws -> Duration? {
+      let text = clusterFile(
+        trackers: "trackers: {docker: {http: 'http://a/', \(keys)}}", more: "    notify: \(notify)")
+      return try configuration(text).virtualRouters(for: node("a"))[0].restartTime
+    }
+    #expect(try restartTime("interval: 100ms") == .milliseconds(2100))
+    #expect(try restartTime("rise: 2") == .seconds(4))
+    #expect(try restartTime("rise: 4") == .seconds(5))
+    #expect(try restartTime("primary: true") == nil)
+    #expect(try restartTime("rise: 2", notify: "{http: {url: 'https://a/'}}") == nil)
+    #expect(try restartTime("rise: 2", notify: "{run: [/bin/x], when: [backup]}") == nil)
   }
 
   @Test("A tracker's default timeout is its interval, but at most 5 s")

@@ -409,6 +409,7 @@ func eventually(
 
 extension RunningNode {
   var node: Node { context.driver.node }
+  var savedState: SavedState { context.store.state }
 }
 
 /// A disk that has no earlier state, and accepts each write.

@@ -1,5 +1,7 @@
 import Configuration
+import ControlAPI
 import Glibc
+import HookScheduling
 import HostTools
 import NetworkTypes
 import RouterTypes
@@ -152,6 +154,57 @@ struct HookTests {
     close(open("\(listener.directory)/go", O_CREAT | O_CLOEXEC, 0o644))
     try await eventually("the script has run again") { await harness.runningNode.status().hooks?.first?.isDone == true }
     #expect(await harness.runningNode.status().hooks?.first?.warning == nil)
+    try await harness.endAndWait()
+  }
+
+  private struct DiskWithState: StateStorage {
+    let state: SavedState
+
+    func load() -> SavedState? { state }
+    func save(_ state: SavedState, completion: @escaping @Sendable (ControlFailure?) -> Void) { completion(nil) }
+  }
+
+  @Test(
+    "A quick restart repeats only the scripts with `retry`, but a slow restart or a boot repeats all",
+    arguments: [("quick", ["retry"]), ("slow", ["once", "retry"]), ("boot", ["once", "retry"])])
+  func restart(kind: String, scripts: [String]) async throws {
+    let listener = try Listener("echo $1 >>heard")
+    let keys = ["notify: [{run: [\(listener.program), once]}, {run: [\(listener.program), retry], retry: true}]"]
+    // An exit in the future makes the restart quick on any machine.
+    let timeUntilExit: Duration = kind == "slow" ? .milliseconds(-2500) : .seconds(3600)
+    let roles = SavedHookRoles(time: Instant.now() + timeUntilExit, roles: ["ingress": .backup])
+    let state = SavedState(boot: kind == "boot" ? "earlier" : BootIdentifier.current, hookRoles: roles)
+    let harness = try Harness(Harness.clusterFile(interval: "40s", keys: keys), storage: DiskWithState(state: state))
+    try await eventually("the hooks are done") { await harness.runningNode.status().hooks?.first?.isDone == true }
+    let heard = listener.heard.split(separator: "\n").map(String.init)
+    #expect(heard.sorted() == scripts)
+    #expect(await harness.runningNode.savedState.hookRoles == nil, "after a crash, all scripts must run again")
+    try await harness.endAndWait()
+  }
+
+  @Test("If a helper dies, the next one restarts a script only if it was unfinished", arguments: [true, false])
+  func nextHelper(isRunning: Bool) {
+    let target = TargetRole(
+      virtualRouter: "r", digest: "", node: "n1", role: .active, from: .backup, priority: 100, reason: "", peer: nil,
+      lease: nil, controlSocket: "")
+    guard case .follow(let next) = Job.follow(target).continued(after: Job.Result(HookProgress(isRunning: isRunning)))
+    else {
+      Issue.record("the job has changed its kind")
+      return
+    }
+    var schedule = HookSchedule()
+    _ = schedule.handle(.target(next, hooks: [Hook(["script"])]), at: .now())
+    #expect(schedule.isRunningHook == isRunning)
+  }
+
+  @Test("A script that runs for longer than the virtual router's `timeout` causes a warning")
+  func slowScript() async throws {
+    let listener = try Listener("sleep 1000")
+    let keys = ["notify: {run: [\(listener.program)], when: [backup]}", "timeout: 100ms"]
+    let harness = try Harness(Harness.clusterFile(interval: "40s", keys: keys))
+    try await eventually("the status warns") {
+      await harness.runningNode.status().hooks?.first?.warning?.contains("timed out after 100ms") == true
+    }
     try await harness.endAndWait()
   }
 

@@ -41,6 +41,13 @@ struct OtherVersionTests {
     #expect(state.members?.isComplete == true && state.members?.pinned?.map(\.rawValue) == [12])
   }
 
+  @Test("The state file says which peers run vipd, and which do not")
+  func peers() {
+    let members = read(#"{"members":{"vipds":["10.0.0.2"],"others":["10.0.0.3"]}}"#).state.members
+    #expect(members?.vipds.map(\.description) == ["10.0.0.2"])
+    #expect(members?.others.map(\.description) == ["10.0.0.3"])
+  }
+
   @Test("A part of the state file that cannot be read is reported, and the others stay")
   func damagedStateFile() {
     let (state, losses) = read(#"{"node":"web1","drain":"soon","members":{"isComplete":true,"chosen":7}}"#)

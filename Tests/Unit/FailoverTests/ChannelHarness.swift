@@ -6,7 +6,7 @@ import VRRP
 @testable import Failover
 @testable import Peers
 
-/// Real nodes that exchange only envelopes, on two networks where every host sees every frame. The attackers are real
+/// Real nodes that exchange envelopes, on two networks where every host sees every frame. The attackers are real
 /// nodes too: they have a member's cluster file, and another key.
 struct ChannelHarness {
   /// The network of the first addresses, and the one of the virtual address. They are also the indices of the
@@ -19,6 +19,9 @@ struct ChannelHarness {
   private(set) var sent: [(host: Int, envelope: OutgoingEnvelope)] = []
   /// Changes what a host sends.
   var rewrite: @Sendable (_ host: Int, [UInt8]) -> [UInt8] = { _, bytes in bytes }
+  /// Whether advertisements arrive too.
+  var deliversVRRP = false
+  private var waitingAdvertisements: [Transmission] = []
   private var waiting: [(host: Int, envelope: ReceivedEnvelope)] = []
   private var starts: UInt64 = 0
 
@@ -30,6 +33,7 @@ struct ChannelHarness {
     var filter: EnvelopeFilter?
     var log: [String] = []
     var rechecks = 0
+    var directives: [Directive] = []
   }
 
   /// Node `n1` has the highest priority.
@@ -93,10 +97,11 @@ struct ChannelHarness {
     while now < end {
       // Time passes in steps of 1 ms. Steps in which nothing is due are skipped, because asking the nodes is slow.
       now = now + .milliseconds(1)
-      if waiting.isEmpty, now < end {
+      if waiting.isEmpty, waitingAdvertisements.isEmpty, now < end {
         let idleUntil = min(nextDeadline ?? end, end)
         while now < idleUntil { now = now + .milliseconds(1) }
       }
+      for advertisement in exchange(&waitingAdvertisements, with: []) { deliver(advertisement) }
       for (host, envelope) in exchange(&waiting, with: []) { deliver(envelope, to: host) }
       for host in hosts.indices where hosts[host].node?.nextDeadline.map({ $0 <= now }) == true {
         tell(host, .deadline)
@@ -112,9 +117,21 @@ struct ChannelHarness {
     return true
   }
 
+  private mutating func deliver(_ advertisement: Transmission) {
+    for datagram in advertisement.datagrams {
+      let received = ReceivedDatagram(
+        payload: datagram.payload, source: advertisement.source, destination: datagram.destination, hopLimit: 255,
+        interfaceIndex: Self.inner)
+      let receiver = hosts.firstIndex { $0.node?.host.interfaces[0].holds(datagram.destination) == true }
+      if let receiver { tell(receiver, .datagram(received)) }
+    }
+  }
+
   mutating func tell(_ host: Int, _ event: NodeEvent) {
     for directive in hosts[host].node?.handle(event, at: now) ?? [] {
+      hosts[host].directives.append(directive)
       switch directive {
+      case .sockets(.send(let advertisement)) where deliversVRRP: waitingAdvertisements.append(advertisement)
       case .sockets(.sendEnvelopes(let envelopes)): for envelope in envelopes { send(envelope, from: host) }
       case .sockets(.listen(let filter, _)): hosts[host].filter = filter
       case .daemon(.remember(let persistedState)): hosts[host].persistedState = persistedState

@@ -40,6 +40,43 @@ struct ChannelTests {
     #expect(sent.count >= 27 && sent.allSatisfy { $0.count < 240 })
   }
 
+  @Test("A cluster that has settled after a move logs nothing, and sends only its periodic messages")
+  func settled() {
+    var harness = Harness()
+    harness.deliversVRRP = true
+    for number in 1...3 { harness.start(Harness.file(of: number, among: [1, 2, 3], every: 100)) }
+    func runWithUnchangedStatus(seconds: Int) {
+      for _ in 0..<seconds * 2 {
+        harness.run(for: .milliseconds(500))
+        for host in 0...2 { harness.tell(host, .status(Array("unchanged".utf8))) }
+      }
+    }
+    runWithUnchangedStatus(seconds: 6)
+    harness.tell(0, .drain(Drain(isForced: false)))
+    runWithUnchangedStatus(seconds: 15)
+    for host in 0...2 { harness.hosts[host].directives = [] }
+    runWithUnchangedStatus(seconds: 60)
+
+    for host in 0...2 {
+      var hellos: Set<[UInt8]> = []
+      var others: [String: Int] = [:]
+      for directive in harness.hosts[host].directives {
+        switch directive {
+        case .sockets(.sendEnvelopes(let copies)): hellos.formUnion(copies.map(\.bytes))
+        case .sockets(.send): others["advertisements", default: 0] += 1
+        case .sockets(.probe): others["probes", default: 0] += 1
+        case .kernel(.announce): others["announcements", default: 0] += 1
+        case .kernel(.want), .kernel(.countTraffic): break
+        default: Issue.record("host \(host): \(directive)")
+        }
+      }
+      let hellosPerPeer = hellos.count / 2
+      #expect((60...71).contains(hellosPerPeer), "each second, or up to 150 ms early")
+      let expected = host == 1 ? ["probes": 1, "advertisements": 60, "announcements": 1] : ["probes": 1]
+      #expect(others == expected)
+    }
+  }
+
   @Test("When a link returns, the first hello brings the status that was lost meanwhile", arguments: [0, 1])
   func statusAfterOutage(unplugged: Int) {
     var harness = Harness.pair()
@@ -185,6 +222,25 @@ struct ChannelTests {
     harness.rewrite = { host, bytes in host == 0 ? [] : bytes }
     harness.run(for: .seconds(8))
     #expect(harness.believes(0, 1) && harness.member(of: 0)?.isDeaf(at: harness.now) == true)
+  }
+
+  @Test("A node remembers for its next start which peers run keepalived, and which run vipd")
+  func rememberedPeers() {
+    var harness = Harness()
+    harness.start(Harness.file(of: 2))
+    harness.tell(0, .frame(claim("10.0.0.1")))
+    harness.run(for: .milliseconds(2499))
+    #expect(harness.hosts[0].persistedState.others.isEmpty, "the peer's first hello may still arrive")
+    harness.run(for: .milliseconds(1001))
+    #expect(harness.hosts[0].persistedState.others == [ip("10.0.0.1")])
+    #expect(harness.hosts[0].persistedState.isComplete)
+
+    harness.start(Harness.file(of: 1))
+    harness.run(for: .seconds(1))
+    #expect(harness.hosts[0].persistedState.others.isEmpty)
+    var restarted = Harness()
+    restarted.start(Harness.file(of: 2), persistedState: harness.hosts[0].persistedState)
+    #expect(restarted.member(of: 0)?.runsVipd == true)
   }
 
   @Test("A member that leaves the file is forgotten")

@@ -48,19 +48,21 @@ struct CheckComparisonTests {
   @Test("A holder whose service hangs does not wait for one more timeout")
   func hangingHolder() {
     var harness = ChannelHarness.checked()
-    harness.poll(0, passes: false)
+    harness.poll(0, passes: false, took: .seconds(1))
     harness.poll(1, passes: true)
-    harness.run(for: Timing.recheckMargin)
+    #expect(harness.holders == [0])
+    harness.run(for: .milliseconds(50))
     #expect(harness.holders == [1])
   }
 
-  @Test("A standby that gives no result delays the move by the check's timeout")
+  @Test("A standby that gives no result delays the move by the check's timeout plus 0.15 s")
   func silentStandby() {
     var harness = ChannelHarness.checked()
+    let deadline = harness.now + .milliseconds(1150)
     harness.poll(0, passes: false)
-    harness.run(for: .milliseconds(900))
+    harness.run(for: deadline - harness.now)
     #expect(harness.holders == [0])
-    harness.run(for: .milliseconds(300))
+    harness.run(for: .milliseconds(30))
     #expect(harness.holders == [1])
   }
 
@@ -80,6 +82,15 @@ struct CheckComparisonTests {
     var harness = ChannelHarness.checked(weight: 0)
     harness.poll(0, passes: false)
     #expect(harness.holders == [1])
+  }
+
+  @Test("A failed check does not wait while any node runs keepalived", arguments: [true, false])
+  func plainPeer(isRunning: Bool) {
+    var harness = ChannelHarness.checked(among: [1, 2, 3, 4])
+    if isRunning { harness.tell(0, .frame(claim("10.0.0.4"))) }
+    harness.run(for: .seconds(1))
+    harness.poll(0, passes: false)
+    #expect(harness.holders == (isRunning ? [1] : [0]))
   }
 
   @Test("A pin and the old holder's connections outlast a shared failure, but the connections not a local one")
@@ -108,11 +119,14 @@ struct CheckComparisonTests {
 }
 
 extension ChannelHarness {
-  fileprivate static func checked(weight: Int = -120) -> ChannelHarness {
+  fileprivate static func checked(weight: Int = -120, among numbers: [Int] = [1, 2, 3]) -> ChannelHarness {
     var harness = ChannelHarness()
     for host in 0...2 {
-      var file = file(of: host + 1, among: [1, 2, 3])
+      var file = file(of: host + 1, among: numbers)
       file.trackers = [TrackerWeight(tracker: "web", weight: weight), TrackerWeight(tracker: "process", weight: -120)]
+      for peer in file.families[0].peers.indices.dropFirst(2) {
+        file.families[0].peers[peer].healthyPriority = priority(50)
+      }
       harness.start(file)
       harness.tell(host, .tracker("process", isUp: true))
       harness.poll(host, passes: true)
@@ -124,8 +138,8 @@ extension ChannelHarness {
   fileprivate var holders: [Int] { hosts.indices.filter(isActive) }
 
   /// Reports one run of the check, and lets the nodes react.
-  fileprivate mutating func poll(_ host: Int, passes: Bool, isUp: Bool? = nil) {
-    let poll = TrackerResult.Poll(hasPassed: passes, begin: now, timeout: .seconds(1))
+  fileprivate mutating func poll(_ host: Int, passes: Bool, isUp: Bool? = nil, took duration: Duration = .zero) {
+    let poll = TrackerResult.Poll(hasPassed: passes, begin: now - duration, timeout: .seconds(1))
     tell(host, .tracker("web", TrackerResult(isUp: isUp ?? passes, poll: poll)))
     run(for: .milliseconds(30))
   }

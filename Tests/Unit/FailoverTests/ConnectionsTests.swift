@@ -73,8 +73,9 @@ struct ConnectionsTests {
     var cluster = ListCluster(open: 1...3)
     let copy = try #require(cluster.sent.last { receiver(of: $0) == 1 })
     for _ in 0...500 { cluster.tell(1, .envelope(copy)) }
+    cluster.run(for: .milliseconds(1999))
     #expect(cluster.nodes[1]?.keyIDs == [])
-    cluster.run(for: .seconds(2))
+    cluster.run(for: .milliseconds(1))
     #expect(cluster.nodes[1]?.keyIDs.count == 1)
   }
 
@@ -111,6 +112,92 @@ struct ConnectionsTests {
     cluster.tell(0, .willRemove([virtual]))
     cluster.run(for: .seconds(10))
     #expect(cluster.tickles.isEmpty != pause.isReset && cluster.rules[1].elsewhere.isEmpty == pause.isReset)
+  }
+
+  /// A list's validity counts from its next renewal, which adds 500 ms after a stop or a kill.
+  @Test(
+    "Kept connections last 15 s after a stop, 3 s after a kill, and 1 s after a failed check",
+    arguments: [("stop", 15_500), ("kill", 3500), ("failed check", 1000)])
+  func timeUntilReset(after event: String, milliseconds: Int) {
+    var cluster = ListCluster(open: 1...1)
+    cluster.move(to: 1)
+    switch event {
+    case "stop":
+      cluster.tell(0, .suspended)
+      #expect(cluster.rules[0].lease == .seconds(16))
+      cluster.nodes[0] = nil
+    case "kill": cluster.nodes[0] = nil
+    default: cluster.tell(0, .settings(settings(0, .briefly)))
+    }
+    cluster.run(for: .milliseconds(milliseconds - 1))
+    #expect(cluster.tickles.isEmpty)
+    cluster.run(for: .milliseconds(1))
+    #expect(cluster.tickles == [Tickle(connection(1), .ack)])
+  }
+
+  @Test("Without a holder, connections are kept for 5 s, or for as long as the link is down", arguments: [true, false])
+  func withoutHolder(hasLink: Bool) {
+    var cluster = ListCluster(open: 1...1)
+    var changed = settings(0)
+    changed.interfaces[0].isUp = hasLink
+    cluster.tell(0, .settings(changed), .willRemove([virtual]))
+    cluster.run(for: .milliseconds(4999))
+    #expect(!cluster.rules[0].kept.isEmpty)
+    cluster.run(for: .milliseconds(1))
+    #expect(cluster.rules[0].kept.isEmpty == hasLink)
+  }
+
+  @Test("The holder writes its rules every 0.5 s, which repairs a `flush ruleset`")
+  func ruleRenewal() throws {
+    var cluster = ListCluster(open: 1...1)
+    cluster.move(to: 1)
+    var holder = try #require(cluster.nodes[1])
+    let rules = [499, 500].map { holder.work(at: cluster.now + .milliseconds($0)).rules }
+    #expect(rules == [nil, cluster.rules[1]])
+  }
+
+  @Test("The previous vipd's rules stay for 3 s after a start", arguments: [(2999, false), (3000, true)])
+  func inheritedRules(milliseconds: Int, areReplaced: Bool) {
+    var node = Connections(seed: 1, at: boot)
+    let work = node.work(at: boot + .milliseconds(milliseconds))
+    #expect(work.rules?.isComplete == areReplaced)
+  }
+
+  @Test("A node lists at most 65,536 connections")
+  func capacity() {
+    var node = Connections(seed: 1, at: boot)
+    node.handle(.settings(settings(0)), at: boot)
+    node.handle(.willInstall([virtual]), at: boot)
+    for client in 1...65_537 {
+      node.handle(.tracked(ClientConnection(from: (host(client), 1), to: (virtual, 443)), isOpen: true), at: boot)
+    }
+    let listed = node.summary.open
+    #expect(listed == 65_536)
+  }
+
+  @Test("A lost connection is tickled at once, after 600 ms, and after 3 s")
+  func tickleRounds() {
+    var lost = LostConnections()
+    lost.add([connection(1)], at: boot)
+    let times = [0, 599, 600, 2999, 3000, 60_000].filter { (time: Int) in
+      !lost.tickles(isHeld: { _ in true }, isAlive: { _ in false }, at: boot + .milliseconds(time)).isEmpty
+    }
+    #expect(times == [0, 600, 3000])
+  }
+
+  @Test(
+    "A stream that begins again causes a request for a new one, but a duplicate does not", arguments: [true, false])
+  func restartedStream(beginsAgain: Bool) {
+    var member = ListExchange(number: 7, at: boot)
+    member.connect(to: settings(0).memberLinks[0])
+    let sequences: [UInt64] = beginsAgain ? [0, 1, 0] : [0, 1, 1]
+    for sequence in sequences {
+      let message = ListMessage(stream: 7, wantedStream: 1, sequence: sequence, validity: .seconds(3), entries: [])
+      _ = member.receive(message, at: boot)
+    }
+    let replies = member.messages(changes: [], list: [], isRenewal: false, validity: .seconds(3), at: boot)
+    let wantedStream: UInt64 = beginsAgain ? 8 : 7
+    #expect(replies.map(\.wantedStream) == [wantedStream])
   }
 
   @Test func aStandbyThatHasYieldedResetsNothing() {
@@ -230,6 +317,7 @@ struct ConnectionsTests {
 }
 
 private let virtual = IPAddress("10.0.0.39")!
+private let boot = Instant(sinceBoot: .zero)
 
 private func host(_ node: Int) -> IPAddress { .v4(IPv4Address(rawValue: 0x0a00_0001 + UInt32(node))) }
 

@@ -35,6 +35,23 @@ struct HoldingTests {
     #expect(times(of: &node, until: .seconds(2)) { wanted([$0]) != nil } == [600, 1200, 1800])
   }
 
+  @Test("Routes are installed again twice a second, even without a lease, which restores a removed one")
+  func routeRepair() {
+    var file = configuration(priority: 255, every: 1000, isLeased: false)
+    file.routes = [Route(to: InterfaceAddress(host: ip("198.51.100.1")))]
+    var node = TestNode.started([file])
+    #expect(times(of: &node, until: .seconds(1)) { wanted([$0]) != nil } == [500, 1000])
+  }
+
+  @Test("A restart begins with a whole lease of 3 s, even just after a renewal")
+  func leaseForRestart() {
+    var node = TestNode.started([configuration(priority: 255, isLeased: true)])
+    let now = at(.milliseconds(400))
+    var ends: [Instant] = []
+    for case .kernel(.want(let desired)) in node.handle(.refresh, at: now) { ends = desired.holdings.compactMap(\.end) }
+    #expect(ends == [now + .milliseconds(3900)], "the kernel's lease is rounded down to whole seconds")
+  }
+
   @Test("If the kernel confirms no renewal, the node leaves when its lease ends, and says why")
   func unconfirmed() {
     var node = TestNode.started([configuration(priority: 255, every: 30, isLeased: true)])
@@ -75,6 +92,17 @@ struct HoldingTests {
     node.isHanging = true
     _ = node.handle(.deadline, at: at(.seconds(1)))
     _ = node.pass(.deadline, at: at(.milliseconds(3500)))
+    #expect(node.states == [.active])
+  }
+
+  @Test("A holder that was stalled beyond its lease needs three intervals to take the address again")
+  func stalledAlone() {
+    var node = TestNode.started([configuration(priority: 250, isLeased: true)])
+    _ = node.handle(.deadline, at: at(.seconds(10)))
+    _ = node.pass(.deadline, at: at(.seconds(20)))
+    _ = node.handle(.deadline, at: at(.seconds(23)))
+    #expect(node.states == [.backup])
+    _ = node.handle(.deadline, at: at(.milliseconds(23_100)))
     #expect(node.states == [.active])
   }
 

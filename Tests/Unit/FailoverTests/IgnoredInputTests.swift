@@ -79,6 +79,14 @@ struct IgnoredInputTests {
     #expect(harness.isActive(1) == !isHostUp)
   }
 
+  @Test("Proxy ARP counts for only 2 s beyond the three intervals", arguments: [(4999, true), (5000, false)])
+  func lateProbeReply(milliseconds: Int, delaysTakeover: Bool) {
+    var probe = HolderProbe(since: at(.zero), interval: every(100), version: .v3, isLeased: true)
+    _ = probe.recordProbe(hostRepliedAt: nil, spacing: .milliseconds(10), rank: 0, at: at(.seconds(4)))
+    probe.recordReply(at: at(.milliseconds(milliseconds)))
+    #expect(probe.permission(skewTime: .zero, at: at(.seconds(5))) == (delaysTakeover ? .wait : .byTimer))
+  }
+
   @Test("Unanswered probes prove that a lease has ended only if the holder's host replies", arguments: [true, false])
   func unansweredLeaseProbes(hasHostReplied: Bool) {
     var probe = HolderProbe(since: at(.zero), interval: every(100), version: .v3, isLeased: true)

@@ -1,3 +1,4 @@
+import Connections
 import NetworkTypes
 import Peers
 import ProtocolFixtures
@@ -44,6 +45,36 @@ struct RepetitionTests {
     var schedule = AnnouncementSchedule(dueAt: at(.seconds(1)))
     let results = [999, 1000, 1000].map { schedule.takeIfDue(at: at(.milliseconds($0))) }
     #expect(results == [false, true, false])
+  }
+
+  @Test("A holder defends its address up to three times in 10 s, and once for each burst of claims")
+  func defenses() {
+    var schedule = AnnouncementSchedule(announcedAt: at(.zero))
+    let claims = [1000, 1199, 1200, 3000, 4000, 10_999, 11_000]
+    let defended = claims.filter { schedule.defend(at: at(.milliseconds($0))) }
+    #expect(defended == [1000, 1200, 3000, 11_000])
+  }
+
+  @Test("A lasting split brain holds back resets at most once in 2.5 s")
+  func resetPauses() {
+    let node = TestNode.started([configuration()]).node
+    let contest = Directive.connections(.contested(vrid(12)))
+    var observer = NodeObserver()
+    let counts = [0, 2499, 2500].map { observer.events(for: [contest], of: node, at: at(.milliseconds($0))).count }
+    #expect(counts == [1, 0, 1])
+  }
+
+  @Test("After a partition, hooks are repeated three times, until the other holder's must have timed out")
+  func hooksAfterPartition() {
+    var file = configuration()
+    file.hookTimeout = .seconds(20)
+    var hooks = HookState()
+    hooks.scheduleRepetitions(file, at: at(.zero))
+    for second in [3, 8, 23] {
+      #expect(hooks.nextRepetition == at(.seconds(second)))
+      hooks.removeDueRepetitions(at: at(.seconds(second)))
+    }
+    #expect(hooks.nextRepetition == nil)
   }
 
   @Test("A successor repeats its hooks if its predecessor's were still running", arguments: [true, false])

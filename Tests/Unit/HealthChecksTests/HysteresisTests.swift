@@ -82,6 +82,46 @@ import Watches
     #expect(start.duration(to: .now) >= .milliseconds(100))
   }
 
+  private struct StubProbe: Probe {
+    let verdict: @Sendable () -> CheckResult.Verdict
+
+    func check() async -> CheckResult { CheckResult(verdict(), "") }
+  }
+
+  /// Expects that a tracker runs exactly this many checks before it waits for its interval of an hour.
+  private func expectChecks(
+    _ count: Int, of probe: StubProbe, fall: Int = 1, recheck: RecheckSignal = RecheckSignal()
+  ) async throws {
+    let log = ReportLog()
+    let hourly = tracker(shell("unused"), interval: .seconds(3600), timeout: .milliseconds(10), fall: fall)
+    let task = Task {
+      await TrackerHost(descriptors: PollWaiter.shared).run(probe, hourly, wasUp: true, recheck: recheck) {
+        log.append($0)
+      }
+    }
+    defer { task.cancel() }
+    await eventually("\(count) checks") { log.reports.count >= count }
+    try await Task.sleep(for: .milliseconds(200))
+    #expect(log.reports.count == count)
+  }
+
+  @Test("A recheck that is requested during a check causes one more check")
+  func recheckDuringCheck() async throws {
+    let recheck = RecheckSignal()
+    let checks = Counter()
+    let probe = StubProbe {
+      let isFirst = checks.value.add(1, ordering: .relaxed).oldValue == 0
+      if isFirst { recheck.raise() }
+      return .success
+    }
+    try await expectChecks(2, of: probe, recheck: recheck)
+  }
+
+  @Test("A hung service takes two timeouts to detect, and `fall: 2` adds an interval", arguments: [(1, 2), (2, 1)])
+  func secondTimeout(fall: Int, immediateChecks: Int) async throws {
+    try await expectChecks(immediateChecks, of: StubProbe { .timeout }, fall: fall)
+  }
+
   @Test func unknownBeforeTheFirstResult() {
     #expect(TrackerReport(pending: processTracker("x")).isUp == nil)
   }

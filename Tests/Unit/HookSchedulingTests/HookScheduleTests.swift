@@ -77,6 +77,7 @@ struct HookScheduleTests {
     #expect(helper.order(.fault) + helper.order(.active) == [])
     #expect(try helper.finish("first") == ["first active"])
     #expect(try helper.finish("first", HookFailure("exit status 1")) == ["second active"])
+    #expect(helper.schedule.progress?.isTakeoverScriptRunning == true, "without a gap, so both share one grace period")
     #expect(try helper.finish("second") == [])
     #expect(helper.schedule.progress == HookProgress(warning: "exit status 1"))
   }
@@ -94,8 +95,8 @@ struct HookScheduleTests {
     let helper = Helper("claim")
     #expect(helper.order(.active) == ["claim active"])
     #expect(helper.schedule.progress?.isTakeoverScriptRunning == true)
-    for backoff in [1.0, 2.0] {
-      #expect(try helper.finish("claim", HookFailure("refused")) + helper.wait(backoff - 0.5) == [])
+    for backoff in [1.0, 2, 4, 8, 16, 32, 60, 60] {
+      #expect(try helper.finish("claim", HookFailure("refused")) + helper.wait(backoff - 0.5, then: .heartbeat) == [])
       #expect(helper.wait(0.5) == ["claim active"])
       #expect(helper.schedule.progress == HookProgress(failure: "refused"))
     }
@@ -130,6 +131,14 @@ struct HookScheduleTests {
     #expect(helper.handle(.heartbeat) == ["script active"])
   }
 
+  @Test("After the watchdog has killed a hung vipd, `stop` waits 3.5 s for the next one")
+  func killedAfterHang() throws {
+    let helper = try holder()
+    #expect(try helper.wait(10) + helper.finish("script") == ["script fault"])
+    #expect(helper.handle(.daemonExited) + helper.wait(3.25) == [])
+    #expect(helper.wait(0.25) == ["script stop"])
+  }
+
   @Test("A helper that was stalled beyond the lease gives vipd time for a heartbeat")
   func stalledHelper() throws {
     let helper = try holder()
@@ -137,11 +146,11 @@ struct HookScheduleTests {
     #expect(helper.handle(.heartbeat) + helper.wait(3) == [])
   }
 
-  @Test("`stop` runs when the lease of a vipd that has exited is over")
+  @Test("`stop` runs 3.5 s after vipd has exited, when its lease is over")
   func daemonExits() throws {
     let helper = try holder()
-    #expect(helper.handle(.daemonExited) + helper.wait(3) == [])
-    #expect(try helper.wait(1) + helper.finish("script") == ["script stop"])
+    #expect(helper.handle(.daemonExited) + helper.wait(3.25) == [])
+    #expect(try helper.wait(0.25) + helper.finish("script") == ["script stop"])
     #expect(!helper.schedule.hasWork)
   }
 }
