@@ -48,19 +48,6 @@ struct Vipd: ParsableCommand {
   @Option(help: .private)
   var helper: HelperKind?
 
-  /// The values of the options with which vipd 0.8 ran without a file. They are parsed only to name the replacement.
-  @Option(
-    name: [.customLong("labels"), .customLong("nodes"), .customLong("interval"), .customLong("listen")], help: .private)
-  var withdrawnOptions: [String] = []
-
-  func validate() throws {
-    guard withdrawnOptions.isEmpty else {
-      throw ValidationError(
-        "--labels, --nodes, --interval, and --listen were withdrawn (write a cluster file, with a list of hosts under "
-          + "'nodes', the addresses and their 'interval' under 'virtual_routers', and 'listen' under 'control')")
-    }
-  }
-
   func run() throws {
     let source = ClusterSource(file: config)
     if let helper { throw ExitCode(Helper.main(helper, source: source)) }

@@ -21,7 +21,7 @@ public struct ControlFailure: Codable, Sendable, Hashable, Error, CustomStringCo
 /// The body of the response to a successful command: `{"message": "…"}`.
 public struct ControlConfirmation: Codable, Sendable, Hashable {
   public var message: String
-  /// The names of the virtual routers that a move has chosen; nil for other commands, and from vipd 0.8.
+  /// The names of the virtual routers that a move has chosen; nil for other commands.
   public var virtualRouters: [String]?
 
   public init(_ message: String, virtualRouters: [String]? = nil) {

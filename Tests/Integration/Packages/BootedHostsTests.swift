@@ -99,7 +99,7 @@ struct BootedHostsTests {
   }
 
   @Test("If the new version rejects the file, both packages keep vipd running, and say to correct the file now")
-  func withdrawnKey() async throws {
+  func unknownKey() async throws {
     try await withInstalledHosts(count: 1) { testbed, hosts, package in
       let host = hosts[0]
       // The host runs Debian, so it gets only the RPM's script. In an upgrade, rpm passes the argument 2.
@@ -107,7 +107,7 @@ struct BootedHostsTests {
       try host.write(testbed.client.run("rpm", query).output, to: "/tmp/post")
       for upgrade in ["dpkg --install \(package)", "sh /tmp/post 2"] {
         let pid = try host.unit("MainPID")
-        try host.write(Self.file + "labels: 10.0.10.77/24\n", to: "/etc/vipd/vipd.yaml")
+        try host.write(Self.file + "unknown: 10.0.10.77/24\n", to: "/etc/vipd/vipd.yaml")
         let output = try host.must("sh", "-c", upgrade)
         #expect(try host.unit("MainPID") == pid, "\(upgrade)")
         #expect(output.contains("rejects /etc/vipd/vipd.yaml (vipctl check shows why)"), "\(output)")

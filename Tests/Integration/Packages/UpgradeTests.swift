@@ -10,11 +10,10 @@ import Testing
 ///
 /// A clone lacks that package, so this suite runs only if it is named:
 ///
-///     VIPD_PREVIOUS_PACKAGE=/root/vipd_0.8.0_amd64.deb Tests/run integration UpgradeTests
+///     VIPD_PREVIOUS_PACKAGE=/root/vipd_0.9.0_amd64.deb Tests/run integration UpgradeTests
 @Suite("Upgrades from the previous version's package", .secondTier, .failsOnCrashes, .serialized)
 struct UpgradeTests {
   private static let address = "10.0.10.39"
-  private static let withdrawnLine = "spread: true\n"
 
   private let previousPackage: String
   private let currentPackage: String
@@ -52,35 +51,6 @@ struct UpgradeTests {
       }
     }
     #expect(responders == ["n1"])
-  }
-
-  @Test("With a withdrawn key, the old vipd keeps running until the file is corrected", arguments: [false, true])
-  func withdrawnKey(reloadsBeforeRestart: Bool) async throws {
-    let responders = try await withClients(of: file + Self.withdrawnLine) { hosts in
-      for host in hosts {
-        let pid = try host.unit("MainPID")
-        let output = try install(currentPackage, on: host)
-        #expect(output.contains("the old version is still running, because the new one rejects"), "\(output)")
-        #expect(try host.run("vipctl", "check").output.contains("was withdrawn"))
-        try await waitUntilSettled(hosts)
-        #expect(try host.unit("MainPID") == pid)
-      }
-      // The new vipctl controls the old vipd.
-      try hosts[0].must("vipctl", "move", "n2")
-      try hosts[1].must("vipctl", "resume")
-      try await waitUntilSettled(hosts)
-
-      for host in hosts {
-        try write(file, on: host)
-        if reloadsBeforeRestart { try host.must("vipctl", "reload") }
-        try host.must("sh", "-c", "vipctl check && systemctl restart vipd")
-        #expect(try host.status().version == installedVersion(on: host))
-        try await waitUntilSettled(hosts)
-      }
-    }
-    // A holder that restarts with a changed file hands over first.
-    let movesOfRestart = reloadsBeforeRestart ? [] : ["n2", "n1"]
-    #expect(responders == ["n1", "n2", "n1"] + movesOfRestart)
   }
 
   /// Runs `body` on hosts with the previous version, and expects that no request fails and no open connection breaks.

@@ -78,16 +78,6 @@ struct CommandTests {
     }
   }
 
-  @Test("A withdrawn option of vipd is a usage error that names its replacement")
-  func withdrawnOption() async throws {
-    try await Testbed.with(.lan(nodes: 1)) { testbed in
-      for option in ["--labels", "--nodes", "--interval", "--listen"] {
-        let usage = try testbed["n1"].run(Programs.beside("vipd"), [option, "value"])
-        #expect(usage.status == .exited(64) && usage.output.contains("write a cluster file"), "\(usage)")
-      }
-    }
-  }
-
   @Test("status --details shows the failure and its weight, and history shows the transition")
   func trackersAndHistory() async throws {
     try await withDocker { cluster, dockerd in

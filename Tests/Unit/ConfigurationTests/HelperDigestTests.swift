@@ -5,7 +5,7 @@ import Testing
 /// The digest by which a helper finds a definition. During an upgrade, vipd and its helpers may differ in version.
 @Suite("Digests for helpers")
 struct HelperDigestTests {
-  @Test("A script with a numeric argument has the same digest as in vipd 0.8")
+  @Test("A script with a numeric argument has the same digest as in vipd 0.9")
   func numericArgument() {
     let text = """
       trackers:

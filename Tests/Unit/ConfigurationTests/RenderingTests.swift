@@ -79,19 +79,6 @@ import TextOutput
     #expect(report(file).text().contains(words) == isShown)
   }
 
-  @Test(
-    "A withdrawn key is an error that says what to write instead",
-    arguments: [
-      (clusterFile(nodes: "nodes: swarm"), "a list of hosts"),
-      (clusterFile(more: "spread: true"), "'nodes' in each virtual router"),
-      (clusterFile(more: "spread: false"), "remove it"),
-      (clusterFile(routers: "labels: 10.0.0.50/24"), "under 'virtual_routers'"),
-    ])
-  func withdrawnKey(file: String, advice: String) {
-    #expect(diagnostics(of: file).map { $0.contains(/error: .* was withdrawn/) } == [true])
-    #expect(hints(about: file).map { $0.contains(advice) } == [true])
-  }
-
   @Test func colorsOnlyOnRequest() {
     let bad = report("cluster: [x]\n")
     #expect(!bad.text().contains("\u{1b}"))

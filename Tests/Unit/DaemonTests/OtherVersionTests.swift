@@ -10,7 +10,7 @@ import VRRP
 @testable import Daemon
 
 /// What neighboring versions of vipd exchange on one host: the state file, and the messages to and from helpers. The
-/// texts here are valid in version 0.8, and must never be changed to make a test pass.
+/// texts here are valid in version 0.9, and must never be changed to make a test pass.
 @Suite("Other versions on this host", .usesRealTime)
 struct OtherVersionTests {
   private func read(_ text: String) -> (state: SavedState, losses: [String]) { SavedState.read(Array(text.utf8)[...]) }

@@ -15,12 +15,6 @@ import TextOutput
 
 /// The vipctl binary as an admin runs it, with the daemon's own control server.
 @Suite(.timeLimit(.minutes(3)), .usesRealTime) struct CommandTests {
-  @Test("explain names the replacement of a withdrawn key")
-  func explainsWithdrawnKey() async throws {
-    let run = try await vipctl("explain", "labels")
-    #expect(run.code == 1 && "\(run)".contains("was withdrawn"), "\(run)")
-  }
-
   @Test func printsTheStatus() async throws {
     try await withDaemon { daemon in
       let table = try await vipctl("status", "--timeout", "30s", "--control", daemon.path)

@@ -61,11 +61,6 @@ struct Mapping<Target: Sendable>: Sendable {
     var diagnostics = Diagnostics()
     var suggested: Set<String> = []
     for value in try values(in: node) where !keys.contains(where: { $0.name == value.key }) {
-      if let removed = RemovedKey(value.key, in: path) {
-        diagnostics.error(removed.message, at: value.keyPosition, hint: removed.hint)
-        if let replacement = removed.replacement { suggested.insert(replacement) }
-        continue
-      }
       let nearest = NearestWord.to(value.key, among: keys.map(\.name))
       if let nearest { suggested.insert(nearest) }
       diagnostics.error(

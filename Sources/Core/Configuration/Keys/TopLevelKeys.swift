@@ -74,12 +74,6 @@ extension ClusterConfiguration.NodeEntry {
 
   /// Reads the list `nodes`. If it has no priorities, the nodes get those of their order.
   fileprivate static func readAll(_ list: YAMLNode) throws -> [Self] {
-    guard list.text != "swarm" else {
-      throw list.error(
-        "'nodes: swarm' was withdrawn",
-        hint:
-          "write a list of hosts, such as [{name: swarm1, address: 10.0.10.31}, {name: swarm2, address: 10.0.10.32}]")
-    }
     var nodes = try list.readElements(keys.read)
     guard !nodes.isEmpty else { throw list.error("'nodes' is empty") }
     let hasExplicitPriority = list.elements.contains { $0["priority"] != nil }

@@ -45,7 +45,6 @@ struct ExplainCommand: ParsableCommand {
   /// The pages of the keys that match `path`, or of all keys.
   private func explanation(from reference: ClusterFileReference) throws -> String {
     guard let path else { return reference.sections.map { page($0) }.joined(separator: "\n") }
-    if let removed = RemovedKey(path, in: "") { throw CommandFailure("\(removed.message) (\(removed.hint))") }
     // The end of the path is enough: `lease`.
     let paths = reference.paths(of: path)
     guard !paths.isEmpty else {

@@ -39,15 +39,10 @@ struct MoveCommand: AsyncParsableCommand {
       client: daemon.client, send: { try await daemon.client.move(addresses, to: node) },
       hints: { status in [status.resumeHint(for: node)].compactMap(\.self) })
     let (confirmation, before) = try await request.run(from: daemon.client.status())
-    let chosen = if let named = confirmation.virtualRouters { named } else { try await routersOnTarget() }
+    let chosen = confirmation.virtualRouters ?? []
     let moved = before.clusterSummary.addresses.filter { chosen.contains($0.virtualRouter) && $0.holders != [node] }
     try await NewHolderCheck(client: daemon.client, moved: moved, remedy: "move it to another node").run()
     try await requireOnTarget(chosen)
-  }
-
-  /// Stands in for the choice of a vipd 0.8, which an upgrade may have left running.
-  private func routersOnTarget() async throws -> [String] {
-    try await daemon.client.status().clusterSummary.addresses.filter { $0.holders.contains(node) }.map(\.virtualRouter)
   }
 
   /// Throws if an address has left the target again, so that `vipctl move NODE && reboot` does not reboot its holder.
