@@ -1,5 +1,6 @@
 // OpenSSL's headers, and small functions around its macros and contexts: for TLS, HMAC, HKDF, and AES-SIV.
 #pragma once
+#include <openssl/crypto.h>
 #include <openssl/err.h>
 #include <openssl/evp.h>
 #include <openssl/kdf.h>

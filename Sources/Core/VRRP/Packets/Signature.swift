@@ -42,7 +42,8 @@ public struct Signature: Sendable, Hashable {
     guard let key = signing.keys.first(where: { $0.id == keyID }) else { throw .unknownKey }
     self.key = key
     let expected = self.trailer(for: payload.dropLast(Self.length), from: source)
-    guard isEqualInConstantTime(expected, trailer[...]) else { throw .signature }
+    // The time of this comparison does not tell how many bytes were right.
+    guard CRYPTO_memcmp(expected, trailer, Self.length) == 0 else { throw .signature }
   }
 
   /// The trailer for a VRRP message. The checksum is not signed, so one signature serves all peers.
@@ -96,11 +97,6 @@ public struct SignatureSequence: Sendable, Hashable {
     let distance = Int32(truncatingIfNeeded: rawValue >> 32) &- Int32(truncatingIfNeeded: clock.components.seconds)
     return distance.magnitude <= window
   }
-}
-
-/// Compares all bytes, so that the time does not tell how many of them were right.
-private func isEqualInConstantTime(_ one: [UInt8], _ other: ArraySlice<UInt8>) -> Bool {
-  zip(one, other).reduce(0) { difference, pair in difference | (pair.0 ^ pair.1) } == 0
 }
 
 /// HMAC-SHA256: 32 bytes. RFC 2104
