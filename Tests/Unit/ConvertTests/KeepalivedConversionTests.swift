@@ -66,6 +66,18 @@ struct KeepalivedConversionTests {
     }
   }
 
+  @Test(
+    "Strict mode gets a warning, unless the instance turns it off",
+    arguments: [
+      ("vrrp_strict", "", "vrrp_strict"), ("", "strict_mode", "strict_mode"), ("vrrp_strict", "strict_mode off", nil),
+      ("", "", nil),
+    ] as [(String, String, String?)])
+  func strictMode(global: String, own: String, keyword: String?) {
+    let findings = convert(three(keys: own, more: "global_defs {\n\(global)\n}")).findings.map { "\($0)" }
+    let warning = findings.joined().firstMatch(of: /warning: (\w+): keepalived may drop packets/)
+    #expect(warning.map { String($0.1) } == keyword, "\(findings)")
+  }
+
   @Test("A weight that reaches only the second node is replaced", arguments: [(-60, true), (-101, false)])
   func laterStandby(weight: Int, isReplaced: Bool) {
     let script = "vrrp_script up {\n script /bin/true\n weight \(weight)\n}"

@@ -65,7 +65,8 @@ struct HostInstance {
   /// Whether unicast advertisements leave with a TTL below 255. Over IPv6, keepalived 2.4.3 uses the host's default.
   var sendsLowTTL: Bool { instance.hasLowTTL ?? (instance.family == .ipv6) }
 
-  private var isStrict: Bool { instance.isStrict ?? host.settings.isStrict }
+  /// Whether `strict_mode`, or else `vrrp_strict`, is on.
+  var isStrict: Bool { instance.isStrict ?? host.settings.isStrict }
 
   /// Whether keepalived advertises from this address of the host, as far as its file shows.
   func advertises(from address: IPAddress) -> Bool {

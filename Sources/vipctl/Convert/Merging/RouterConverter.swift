@@ -31,7 +31,17 @@ struct RouterConverter {
     resolveVRIDConflict(of: &entry)
     entry.preemption = election.preemption(at: entry.interval)
     entry.routes = routes()
+    warnOfStrictMode()
     return entry
+  }
+
+  /// In strict mode, keepalived's default is `no_accept`. RFC 9568 §6.1
+  private func warnOfStrictMode() {
+    for member in router.members where member.isStrict {
+      log.warning(
+        "keepalived may drop packets to the virtual addresses, but vipd always accepts them (use a firewall to reject them)",
+        about: member.instance.isStrict == nil ? "vrrp_strict" : "strict_mode", at: member.instance.place)
+    }
   }
 
   /// The nodes of the virtual router, the best one first. Empty if those are all nodes, in the file's order.
