@@ -8,6 +8,8 @@ import TextOutput
 /// The contents of the packages, and the results of lintian and similar tools.
 @Suite("Packages", .secondTier)
 struct PackageContentsTests {
+  private static let image = "\(Repository.root)/.build/image/files.tar"
+
   /// The files that every host gets.
   private static let files = [
     "/usr/sbin/vipd", "/usr/bin/vipctl", "/usr/lib/sysusers.d/vipd.conf",
@@ -55,6 +57,39 @@ struct PackageContentsTests {
     let version = try output("rpm", "--query", "--queryformat", "%{VERSION}", "--package", package)
     let debian = try output("dpkg-deb", "--field", try Packages.find(".deb"), "Version")
     #expect(debian == "\(version)\n", "both packages must have the same version")
+  }
+
+  @Test("Both packages and the image have the licenses and notices of the toolchain and of every dependency")
+  func notices() throws {
+    let extraction = "tar -xO ./usr/share/doc/vipd/THIRD-PARTY-NOTICES"
+    let notices = try output("dpkg-deb", "--fsys-tarfile", Packages.find(".deb"), through: extraction)
+    #expect(try output("cat", Packages.find(".rpm"), through: "rpm2archive - | gunzip | \(extraction)") == notices)
+    #expect(try output("cat", Self.image, through: extraction) == notices)
+
+    let checkouts = "\(Repository.root)/.build/quick/checkouts"
+    let files = try shell("cd \(checkouts.shellWord) && find * -name 'LICENSE*' -o -name 'NOTICE*'").split(
+      separator: "\n")
+    #expect(files.contains("swift-nio/Sources/CNIOLLHTTP/LICENSE") && files.contains("swift-log/NOTICE.txt"))
+    let missing = try files.filter { file in
+      try !notices.contains("\(file) ========\n\n" + output("cat", "\(checkouts)/\(file)"))
+    }
+    #expect(missing == [])
+    #expect(notices.contains(/Foundation =+\s+Apache License/))
+  }
+
+  @Test("The image has Debian's license texts, and the copyright file of each package that it has a file of")
+  func imageCopyrights() throws {
+    let files = try output("tar", "-tvf", Self.image, through: "awk '/^-/ && $3 > 0 { print $6 }'").split(
+      separator: "\n")
+    var packages = ["busybox-static", "ca-certificates"]
+    for library in files where library.hasPrefix("./lib/") {
+      let lists = "\(Repository.root)/.build/image-libraries/contents"
+      packages.append(try shell("cd \(lists.shellWord) && grep -lxF ./usr\(library.dropFirst()) * | tr -d '\\n'"))
+    }
+    #expect(packages.contains("libstdc++6"), "its copyright file is behind a link")
+    let copyrights = files.compactMap { $0.wholeMatch(of: #/\./usr/share/doc/(.+)/copyright/#) }.map { String($0.1) }
+    #expect(Set(copyrights) == Set(packages))
+    #expect(files.contains("./usr/share/common-licenses/GPL-2"))
   }
 
   @Test("The RPM requires only what RHEL 9 has")
