@@ -15,7 +15,7 @@ services:
       - ./config:/etc/vipd:ro                        # a directory, so that vipd sees a file that an editor has replaced
       - /var/run/docker.sock:/var/run/docker.sock
       - vipd:/var/lib/vipd
-    restart: unless-stopped
+    restart: always                                  # unless-stopped can leave it stopped after dockerd was killed
 
   dns:
     image: pihole/pihole
@@ -24,7 +24,7 @@ services:
     environment: {FTLCONF_dns_listeningMode: all}    # Pi-hole needs this on Docker's bridge
     healthcheck: {interval: 2s, timeout: 2s, retries: 2, start_period: 60s}    # the image's check, with short timers
     volumes: ["pihole:/etc/pihole"]
-    restart: unless-stopped
+    restart: always
 
 secrets:
   vipd-key: {file: ./vipd-key}

@@ -1,3 +1,5 @@
+import FoundationEssentials
+import Repository
 import Status
 import TestTraits
 import Testbed
@@ -117,6 +119,19 @@ struct DockerHostTests {
       let rebooted = try await expectMove(among: hosts, isPlanned: false) { try hosts.cutPower(of: $0) }
       try await hosts.restart(rebooted)
       try await hosts.expectReady(on: rebooted)
+    }
+  }
+
+  @Test("With the example's restart policies, containers run again after dockerd was killed")
+  func killedDocker() async throws {
+    let example = try String(contentsOfFile: "\(Repository.root)/Packaging/examples/compose.yaml", encoding: .utf8)
+    #expect(example.matches(of: /restart: (\S+)/).map(\.1) == Self.composeFile.matches(of: /restart: (\S+)/).map(\.1))
+    try await withHosts { hosts in
+      try await hosts.startEngine(on: "n1")
+      try await startContainers(on: "n1", among: hosts)
+      hosts.engines["n1"]?.process.kill()
+      try await hosts.restart("n1")
+      try await hosts.expect(tracker: "web", on: "n1", isUp: true, saying: "web runs here")
     }
   }
 
