@@ -50,6 +50,28 @@ struct SwarmServiceTests {
     return String(try #require(page.text.firstMatch(of: /(?s)(--read-only.*?)--mount type=bind/)).output.1)
   }
 
+  @Test("The documented updates of a service without a stack replace its image, and its key twice")
+  func documentedUpdates() async throws {
+    let page = try #require(try DocumentationPage.all().first { $0.name == "Processes.md" })
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let swarm = SwarmHosts(testbed)
+      try await swarm.join("n1")
+      try swarm.createService(file: Self.file(nodes: ["n1"]), options: Self.options, on: "n1")
+      try await swarm.expect("n1")
+      try swarm.loadImage(on: "n1")
+      for round in 2...3 {
+        try swarm.run("openssl rand -hex 32 | tee /run/key | docker secret create vipd-key-\(round) -", on: "n1")
+      }
+      let container = "$(docker ps --quiet)"
+      let newImage = try swarm.run("docker image inspect --format {{.Id}} vipd", on: "n1")
+      for command in page.text.split(separator: "\n") where command.hasPrefix("docker service update") {
+        try swarm.run(String(command), on: "n1")
+        #expect(try swarm.run("docker inspect --format {{.Image}} \(container)", on: "n1") == newImage)
+      }
+      try swarm.run("docker exec \(container) cat /run/secrets/vipd-key | cmp - /run/key", on: "n1")
+    }
+  }
+
   @Test("The service keeps the address on a manager while managers come and go")
   func life() async throws {
     let testbed = try Testbed(.lan(nodes: 4))
