@@ -143,7 +143,8 @@ final class SwarmHosts {
     var summary: ClusterSummary?
     try await eventually(within: DockerEngine.patience, "a standby is ready: \(String(describing: summary))") {
       summary = try? status(node).summary
-      return summary?.problems == [] && summary?.addresses.first?.isReady == true
+      // While a new node's first check is pending, there is no problem yet, but the level is not OK.
+      return summary?.level == .ok && summary?.problems == [] && summary?.addresses.first?.isReady == true
     }
   }
 
