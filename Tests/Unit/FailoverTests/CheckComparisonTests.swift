@@ -1,7 +1,9 @@
 import NetworkTypes
+import Peers
 import ProtocolFixtures
 import RouterTypes
 import Testing
+import VRRP
 
 @testable import Failover
 
@@ -109,12 +111,68 @@ struct CheckComparisonTests {
     #expect(harness.hosts[0].node?.routers[0].isFailureShared == false)
   }
 
+  @Test("A change of the polled trackers is announced at once, although the sum stays the same")
+  func earlyHello() {
+    var harness = ChannelHarness.checked()
+    harness.poll(1, passes: false, isUp: true)
+    let before = harness.hosts[0].node?.routers[0].members["n2"]?.report.toleratedFailures
+    let poll = TrackerResult.Poll(hasPassed: true, begin: harness.now, timeout: .seconds(1))
+    harness.tell(1, .tracker("process", TrackerResult(isUp: true, poll: poll)))
+    harness.run(for: .milliseconds(30))
+    let after = harness.hosts[0].node?.routers[0].members["n2"]?.report.toleratedFailures
+    #expect(before?.contains(0) == true && after?.contains(1) == true)
+  }
+
+  /// `web` is down on this node, and `disk` has a tolerated failure on the member. Each weighs 60 here.
+  @Test(
+    "Only nodes with the same polled trackers ignore a tolerated failure, in whichever order they list them",
+    arguments: [
+      (["web", "disk"], -60, true), (["disk", "web"], -60, true), (["web", "disk"], -70, false),
+      (["site", "disk"], -60, false), (["web", "disk", "site"], -60, false),
+    ])
+  func sameTrackers(names: [String], weight: Int, isIgnored: Bool) {
+    var member = RawHealth.polling(names, weight: weight, tolerating: "disk").report
+    #expect(RawHealth.polling(down: "web").isWorse(than: member) == isIgnored)
+    #expect(RawHealth.polling(down: "web").isEqual(to: member) == (!isIgnored && weight == -60))
+    member.toleratedFailures = nil
+    #expect(!RawHealth.polling(down: "web").isWorse(than: member), "beside vipd 0.10")
+  }
+
+  @Test("This node's own tolerated failure does not hide a shared one, except beside vipd 0.10")
+  func ownToleratedFailure() {
+    let own = RawHealth.polling(down: "web", tolerating: "disk")
+    var member = RawHealth.polling(tolerating: "web").report
+    #expect(!own.isWorse(than: member))
+    member.toleratedFailures = nil
+    #expect(own.isWorse(than: member))
+  }
+
   @Test("Only a polled check must run again to be fresh", arguments: [true, false])
   func freshWithoutPoll(isPolled: Bool) {
     let poll = TrackerResult.Poll(hasPassed: true, begin: at(.zero), timeout: .seconds(1))
     let result = TrackerResult(isUp: true, poll: isPolled ? poll : nil)
     let health = RawHealth(of: [TrackerWeight(tracker: "proxy", weight: -60)], results: ["proxy": result])
     #expect(health.isFresh(since: at(.seconds(1))) == !isPolled)
+  }
+}
+
+extension RawHealth {
+  fileprivate static func polling(
+    _ names: [String] = ["web", "disk"], weight: Int = -60, down: String = "", tolerating tolerated: String = ""
+  ) -> RawHealth {
+    var results: [String: TrackerResult] = [:]
+    for name in names {
+      let poll = TrackerResult.Poll(hasPassed: name != down && name != tolerated, begin: at(.zero), timeout: .zero)
+      results[name] = TrackerResult(isUp: name != down, poll: poll)
+    }
+    return RawHealth(of: names.map { TrackerWeight(tracker: $0, weight: weight) }, results: results)
+  }
+
+  fileprivate var report: Hello.RouterReport {
+    var report = Hello.RouterReport(vrid: vrid(12), fitness: .absent, healthyPriority: .least, interval: .oneSecond)
+    report.rawPenalty = penalty
+    report.toleratedFailures = toleratedFailures
+    return report
   }
 }
 

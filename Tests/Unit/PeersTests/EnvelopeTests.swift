@@ -36,6 +36,12 @@ struct EnvelopeTests {
         router.namesReceiver = false
         router.lacksAdvertisements = true
         router.isPinRequest = true
+        if addresses > 100 {
+          router.rawPenalty = 32 * 254
+          router.toleratedFailures = ToleratedFailures(trackersDigest: .max, mask: .max)
+          router.recheckRequest = .max
+          router.recheckResponse = .max
+        }
         router.cause = String(repeating: "x", count: addresses > 100 ? 120 : 1)
         router.addresses = (0..<addresses).map { AddressDigest(.v4(IPv4Address(rawValue: UInt32($0)))) }
         return router
@@ -101,6 +107,16 @@ struct EnvelopeTests {
       2a28 0801 1050 1864 2014 2801 3001 381e 4001 4801 5028 5a0400000000 620178 7001 880101 a80101 800200
       """
     #expect(PeerMessage.bodies(of: Self.hello()) == [Self.bytes(expected)])
+  }
+
+  @Test("Tolerated failures have the digest and the bits that peers.proto describes")
+  func goldenToleratedFailures() {
+    var hello = Self.hello()
+    let trackers = [TrackerWeight(tracker: "disk", weight: 30), TrackerWeight(tracker: "web", weight: -60)]
+    hello.routers[0].toleratedFailures = ToleratedFailures(at: [1], among: trackers)
+    let body = PeerMessage.bodies(of: hello)[0]
+    #expect(Array(body.suffix(12)) == Self.bytes("8d02cc1083df 950202000000"))
+    #expect(PeerMessage(decoding: body)?.hello == hello)
   }
 
   @Test("A hello with an unknown field is understood")

@@ -89,12 +89,7 @@ public enum ClusterFile {
   }
 
   /// The 64-bit FNV-1a hash of `bytes`, in 16 hexadecimal digits.
-  static func digest(of bytes: [UInt8]) -> String {
-    let offsetBasis: UInt64 = 0xcbf2_9ce4_8422_2325
-    let prime: UInt64 = 0x100_0000_01b3
-    let hash = bytes.reduce(offsetBasis) { hash, byte in (hash ^ UInt64(byte)) &* prime }
-    return hash.hexadecimal
-  }
+  static func digest(of bytes: [UInt8]) -> String { bytes.fnv1aHash.hexadecimal }
 
   /// Reads, checks, and resolves the configuration; nil if `diagnostics` has errors afterwards.
   private static func configuration(from root: YAMLNode, localOnly: [IPAddress: String], diagnostics: inout Diagnostics)

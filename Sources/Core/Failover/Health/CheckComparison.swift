@@ -13,6 +13,10 @@
 // 4. When this node and the best rival have new results, or the round times out, the rivals whose raw results are still
 //    better are no longer unproven.
 //
+// A failed run is "tolerated" while its tracker is still up. It can show that a rival shares this node's failure only if
+// the same tracker is down here, so other tolerated failures do not count, on either side. Nodes with different
+// trackers may check one backend under different names, so they count every failed run.
+//
 // There is no comparison if a failed tracker is not polled, or if a rival does not report raw results.
 
 import NetworkTypes
@@ -66,7 +70,7 @@ struct CheckComparison: Sendable {
 
     let canCompare = own.areAllFailuresPolled && rivals.allSatisfy { $0.report.rawPenalty != nil }
     let compared = canCompare ? rivals : []
-    let better = compared.filter { rival in (rival.report.rawPenalty ?? 0) < own.penalty }
+    let better = compared.filter { rival in own.isWorse(than: rival.report) }
     unproven = compared.map(\.address)
     // Base the decision on the best rival: the holder, or else the one with the highest rank. If a lesser rival took
     // over because it responded first, the addresses would move again to the best one.
@@ -127,8 +131,17 @@ struct RawHealth: Sendable {
   private(set) var failures = 0
   /// The longest timeout of the polled trackers that are down.
   private(set) var timeout = Duration.zero
-  private var polledFailures = 0
+  /// Nil if no tracker is polled.
+  private(set) var toleratedFailures: ToleratedFailures?
+  /// The polled trackers, sorted by name.
+  private var polled: [PolledTracker] = []
   private var oldestPoll: Instant?
+
+  private struct PolledTracker {
+    let tracked: TrackerWeight
+    let isUp: Bool
+    let hasPassed: Bool
+  }
 
   /// - Parameter demotionStep: the amount by which a demotion lowers this node's priority; nil unless it is demoted.
   init(of trackers: [TrackerWeight] = [], results: [String: TrackerResult] = [:], demotionStep: Int? = nil) {
@@ -137,16 +150,46 @@ struct RawHealth: Sendable {
       let result = results[tracked.tracker] ?? TrackerResult(isUp: false)
       let hasPassed = result.poll?.hasPassed ?? result.isUp
       penalty += UInt32(clamping: hasPassed ? -(result.weight ?? 0) : abs(tracked.weight))
-      oldestPoll = earliest(oldestPoll, result.poll?.begin)
-      guard !result.isUp else { continue }
-      failures += 1
+      if !result.isUp { failures += 1 }
       guard let poll = result.poll else { continue }
-      polledFailures += 1
-      timeout = max(timeout, poll.timeout)
+      polled.append(PolledTracker(tracked: tracked, isUp: result.isUp, hasPassed: hasPassed))
+      oldestPoll = earliest(oldestPoll, poll.begin)
+      if !result.isUp { timeout = max(timeout, poll.timeout) }
     }
+    guard !polled.isEmpty else { return }
+    polled.sort { $0.tracked.tracker < $1.tracked.tracker }
+    let tolerated = polled.indices.filter { polled[$0].isUp && !polled[$0].hasPassed }
+    toleratedFailures = ToleratedFailures(at: tolerated, among: polled.map(\.tracked))
   }
 
-  var areAllFailuresPolled: Bool { failures > 0 && failures == polledFailures }
+  var areAllFailuresPolled: Bool { failures > 0 && failures == polled.count { !$0.isUp } }
+
+  func isWorse(than member: Hello.RouterReport) -> Bool {
+    guard let penalties = penalties(comparedWith: member) else { return false }
+    return penalties.own > penalties.theirs
+  }
+
+  func isEqual(to member: Hello.RouterReport) -> Bool {
+    guard let penalties = penalties(comparedWith: member) else { return false }
+    return penalties.own == penalties.theirs
+  }
+
+  /// The weights of the failed runs that count on each side; nil if the member reports no raw results.
+  private func penalties(comparedWith member: Hello.RouterReport) -> (own: Int, theirs: Int)? {
+    guard let theirPenalty = member.rawPenalty else { return nil }
+    var penalties = (own: Int(penalty), theirs: Int(theirPenalty))
+    if let own = toleratedFailures, let theirs = member.toleratedFailures, own.trackersDigest == theirs.trackersDigest {
+      penalties.own -= unrelatedWeight(in: own)
+      penalties.theirs -= unrelatedWeight(in: theirs)
+    }
+    return penalties
+  }
+
+  /// The total weight of those tolerated failures whose tracker is up on this node.
+  private func unrelatedWeight(in tolerated: ToleratedFailures) -> Int {
+    let unrelated = polled.indices.filter { tolerated.contains($0) && polled[$0].isUp }
+    return unrelated.reduce(0) { sum, position in sum + abs(polled[position].tracked.weight) }
+  }
 
   /// Whether the latest run of each polled check began at this time or later.
   func isFresh(since begin: Instant) -> Bool {

@@ -14,6 +14,7 @@ struct AnnouncedState: Equatable {
   let handover: Handover.Progress?
   let succession: Succession
   let rawPenalty: UInt32
+  let toleratedFailures: ToleratedFailures?
   let recheckRequest: UInt32
   let recheckResponses: [String: UInt32]
 
@@ -32,6 +33,7 @@ struct AnnouncedState: Equatable {
     handover = election.phase.handover?.progress
     succession = election.publishedSuccession(at: now)
     rawPenalty = health.comparison.own.penalty
+    toleratedFailures = health.comparison.own.toleratedFailures
     recheckRequest = health.comparison.request
     recheckResponses = health.comparison.responses
   }

@@ -93,7 +93,7 @@ struct MoveCauses {
     else { return false }
     // Rule out a drained or absent node first, because the raw penalty does not show those states.
     guard theirs.fitness.participates, !theirs.fitness.isLastResort else { return false }
-    return health.comparison.own.failures > 0 && theirs.rawPenalty == health.comparison.own.penalty
+    return health.comparison.own.failures > 0 && health.comparison.own.isEqual(to: theirs)
   }
 
   /// Whether the other standbys have fallen silent together with the holder. The fault is then probably on this node.

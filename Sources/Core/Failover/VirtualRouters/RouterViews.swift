@@ -163,6 +163,7 @@ extension RouterController {
     report.isUDPRefused = conditions.isUDPRefused
     report.lacksFamily = lacksFamily
     if !configuration.trackers.isEmpty { report.rawPenalty = health.comparison.own.penalty }
+    report.toleratedFailures = health.comparison.own.toleratedFailures
     report.recheckRequest = health.comparison.request
     report.recheckResponse = health.comparison.responses[member.node] ?? 0
     report.roleAge = now - roleHistory.since

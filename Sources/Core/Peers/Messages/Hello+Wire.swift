@@ -83,6 +83,9 @@ extension Hello.RouterReport {
     isUDPRefused = wire.isUdpRefused
     lacksFamily = wire.lacksFamily
     if wire.hasRawPenalty { rawPenalty = wire.rawPenalty }
+    if wire.hasPolledTrackers {
+      toleratedFailures = ToleratedFailures(trackersDigest: wire.polledTrackers, mask: wire.toleratedFailures)
+    }
     roleAge = .milliseconds(min(wire.roleMilliseconds, Self.maxRoleMilliseconds))
     recheckRequest = wire.recheckRequest
     recheckResponse = wire.recheckResponse
@@ -118,6 +121,10 @@ extension Hello.RouterReport {
     wire.isUdpRefused = isUDPRefused
     wire.lacksFamily = lacksFamily
     if let rawPenalty { wire.rawPenalty = rawPenalty }
+    if let toleratedFailures {
+      wire.polledTrackers = toleratedFailures.trackersDigest
+      wire.toleratedFailures = toleratedFailures.mask
+    }
     wire.roleMilliseconds = UInt64(max(0, roleAge / .milliseconds(1)).rounded())
     wire.recheckRequest = recheckRequest
     wire.recheckResponse = recheckResponse

@@ -65,6 +65,8 @@ public struct Hello: Sendable, Hashable {
     /// The weights of the checks whose latest run has failed, regardless of `rise` and `fall`; nil if the virtual
     /// router has no health checks on the sender.
     public var rawPenalty: UInt32?
+    /// Which of those failed runs the sender still tolerates; nil if it has no polled trackers, or runs vipd 0.10.
+    public var toleratedFailures: ToleratedFailures?
     /// A number that identifies a request to rerun the receiver's health checks now; 0 if there is no request.
     public var recheckRequest: UInt32 = 0
     /// Echoes the receiver's ``recheckRequest`` once ``rawPenalty`` reflects checks that started after that request;
@@ -121,6 +123,30 @@ public struct Hello: Sendable, Hashable {
     case prepare = 4
     /// The transfer step of a handover: the receiver should take over now.
     case takeOver = 1
+  }
+}
+
+/// The polled trackers of one virtual router that are still up, although their latest run has failed.
+///
+/// Their names might not fit into an envelope. So this is a bit mask, which only a node with the same trackers can read.
+public struct ToleratedFailures: Sendable, Hashable {
+  /// The digest of the names and weights of all polled trackers.
+  public let trackersDigest: UInt32
+  /// A bit for each polled tracker, in the order of their names. A cluster file has at most 32 trackers.
+  let mask: UInt32
+
+  /// Whether the tracker at this position among the sorted trackers has a tolerated failure.
+  public func contains(_ position: Int) -> Bool { mask & (1 << position) != 0 }
+}
+
+extension ToleratedFailures {
+  /// - Parameters:
+  ///   - positions: the indices in `trackers` of those with a tolerated failure.
+  ///   - trackers: all polled trackers, sorted by name.
+  public init(at positions: [Int], among trackers: [TrackerWeight]) {
+    let lines = trackers.map { "\($0.tracker) \($0.weight)\n" }
+    trackersDigest = UInt32(truncatingIfNeeded: lines.joined().utf8.fnv1aHash)
+    mask = positions.reduce(0) { mask, position in mask | (1 << position) }
   }
 }
 

@@ -403,6 +403,23 @@ public nonisolated struct WireRouter: @unchecked Sendable {
   /// Clears the value of `roleMilliseconds`. Subsequent reads from it will return its default value.
   public mutating func clearRoleMilliseconds() {_uniqueStorage()._roleMilliseconds = nil}
 
+  /// Identifies the sender's polled trackers in this virtual router: the low 32 bits of the 64-bit FNV-1a hash of a line
+  /// "NAME WEIGHT\n" for each, sorted by name. Absent without polled trackers, and before vipd 0.11.
+  public var polledTrackers: UInt32 {
+    get {_storage._polledTrackers ?? 0}
+    set {_uniqueStorage()._polledTrackers = newValue}
+  }
+  /// Returns true if `polledTrackers` has been explicitly set.
+  public var hasPolledTrackers: Bool {_storage._polledTrackers != nil}
+  /// Clears the value of `polledTrackers`. Subsequent reads from it will return its default value.
+  public mutating func clearPolledTrackers() {_uniqueStorage()._polledTrackers = nil}
+
+  /// A bit for each of those trackers, from the lowest one. It is set if the latest run has failed, but the tracker is up.
+  public var toleratedFailures: UInt32 {
+    get {_storage._toleratedFailures}
+    set {_uniqueStorage()._toleratedFailures = newValue}
+  }
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   /// When the sender takes the addresses from a holder that has a lower priority, but is as healthy.
@@ -1328,7 +1345,7 @@ nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Router"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}request\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{4}\u{3}is_unhealthy\0\u{3}is_ready\0\u{3}is_installing\0\u{3}is_udp_refused\0\u{1}successor\0\u{1}standbys\0\u{1}obstacles\0\u{3}lacks_family\0\u{3}raw_penalty\0\u{3}recheck_request\0\u{3}recheck_response\0\u{3}role_milliseconds\0\u{c}\u{13}\u{1}\u{c}\u{14}\u{1}")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}request\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{4}\u{3}is_unhealthy\0\u{3}is_ready\0\u{3}is_installing\0\u{3}is_udp_refused\0\u{1}successor\0\u{1}standbys\0\u{1}obstacles\0\u{3}lacks_family\0\u{3}raw_penalty\0\u{3}recheck_request\0\u{3}recheck_response\0\u{3}role_milliseconds\0\u{3}polled_trackers\0\u{3}tolerated_failures\0\u{c}\u{13}\u{1}\u{c}\u{14}\u{1}")
 
   fileprivate class _StorageClass {
     var _vrid: UInt32 = 0
@@ -1361,6 +1378,8 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     var _recheckRequest: UInt32 = 0
     var _recheckResponse: UInt32 = 0
     var _roleMilliseconds: UInt64? = nil
+    var _polledTrackers: UInt32? = nil
+    var _toleratedFailures: UInt32 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1401,6 +1420,8 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       _recheckRequest = source._recheckRequest
       _recheckResponse = source._recheckResponse
       _roleMilliseconds = source._roleMilliseconds
+      _polledTrackers = source._polledTrackers
+      _toleratedFailures = source._toleratedFailures
     }
   }
 
@@ -1449,6 +1470,8 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         case 30: try { try decoder.decodeSingularFixed32Field(value: &_storage._recheckRequest) }()
         case 31: try { try decoder.decodeSingularFixed32Field(value: &_storage._recheckResponse) }()
         case 32: try { try decoder.decodeSingularUInt64Field(value: &_storage._roleMilliseconds) }()
+        case 33: try { try decoder.decodeSingularFixed32Field(value: &_storage._polledTrackers) }()
+        case 34: try { try decoder.decodeSingularFixed32Field(value: &_storage._toleratedFailures) }()
         default: break
         }
       }
@@ -1551,6 +1574,12 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       try { if let v = _storage._roleMilliseconds {
         try visitor.visitSingularUInt64Field(value: v, fieldNumber: 32)
       } }()
+      try { if let v = _storage._polledTrackers {
+        try visitor.visitSingularFixed32Field(value: v, fieldNumber: 33)
+      } }()
+      if _storage._toleratedFailures != 0 {
+        try visitor.visitSingularFixed32Field(value: _storage._toleratedFailures, fieldNumber: 34)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1590,6 +1619,8 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         if _storage._recheckRequest != rhs_storage._recheckRequest {return false}
         if _storage._recheckResponse != rhs_storage._recheckResponse {return false}
         if _storage._roleMilliseconds != rhs_storage._roleMilliseconds {return false}
+        if _storage._polledTrackers != rhs_storage._polledTrackers {return false}
+        if _storage._toleratedFailures != rhs_storage._toleratedFailures {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2504,4 +2535,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 24108857f2943e03758b9e3044447b75dff6afa5dbf3245f39882aff79c9886d  peers.proto
+// SHA-256: 62a3dffb486659dc2ea8ad57c329ad348f7fe523d5b8641e540563fa37bb9ec0  peers.proto
