@@ -8,6 +8,7 @@ public struct Blueprint: Equatable, Sendable {
   public var nodes: [NodePlan] = []
   public var routers: [RouterPlan] = []
   public var clients: [String] = []
+  public var checks: [String: PolledCheck] = [:]
 
   public struct NodePlan: Equatable, Sendable {
     public var name: String
@@ -43,8 +44,11 @@ public struct Blueprint: Equatable, Sendable {
 
   public var cluster: SimulatedCluster {
     SimulatedCluster(
-      nodes: nodes.map {
-        SimulatedCluster.NodeSetup(name: $0.name, virtualRouters: configurations(for: $0.name), homes: $0.homes)
+      nodes: nodes.map { plan in
+        var node = SimulatedCluster.NodeSetup(
+          name: plan.name, virtualRouters: configurations(for: plan.name), homes: plan.homes)
+        node.checks = checks
+        return node
       },
       clients: clients,
       scripts: routers.reduce(into: [:]) { scripts, router in scripts[router.vrid] = router.notify })

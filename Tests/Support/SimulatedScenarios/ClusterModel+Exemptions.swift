@@ -35,9 +35,29 @@ extension ClusterModel {
   /// When the last disturbance ended; nil while one is in progress. Examples are an impaired network, a frozen process,
   /// and addresses of a killed vipd whose lease has not expired yet.
   public var quietSince: Instant? {
-    guard networks.isWhole, !isStalled, !isAttacked, !mayLackNetwork else { return nil }
+    guard networks.isWhole, !isStalled, !isAttacked, !mayLackNetwork, awaitingChecks.isEmpty else { return nil }
     guard !nodes.contains(where: { $0.isDisturbed || $0.hasFirewall }) else { return nil }
     return max(lastFaultEnd, lastWaitEnd)
+  }
+
+  /// Whether a holder with a failed polled check may keep the addresses, for one of the three reasons in HealthChecks.md.
+  func mayAwaitChecks(_ vrid: VRID) -> Bool {
+    guard let index = nodes.indices.first(where: { nodes[$0].active[vrid] != nil }), !nodes[index].runs.isEmpty else {
+      return false
+    }
+    let holder = nodes[index]
+    let trackers = holder.configuration(of: vrid)?.trackers ?? []
+    let down = trackers.map(\.tracker).filter { holder.trackers[$0] == false }
+    guard !down.isEmpty else { return false }
+    let hasRerunPassed = down.contains { holder.runs[$0] == true }
+    if hasRerunPassed { return true }
+    return bestRivals(of: holder, vrid).contains { standby in
+      // The limit of 254 can make a standby look healthier, although the same checks are down there.
+      if down.allSatisfy({ standby.trackers[$0] == false }) { return true }
+      let tolerated = standby.runs.filter { check, hasPassed in !hasPassed && standby.trackers[check] == true }.keys
+      let hasSameTrackers = standby.configuration(of: vrid)?.trackers == trackers
+      return hasSameTrackers ? tolerated.contains(where: down.contains) : !tolerated.isEmpty
+    }
   }
 
   private var lastFaultEnd: Instant { max(lastDisturbance, stalledUntil, attackEnd) }

@@ -98,6 +98,17 @@ extension ClusterModel {
     return file.trackers.allSatisfy { holder.trackers[$0.tracker] != false }
   }
 
+  /// The nodes with the highest priority among those that are healthier than the holder.
+  func bestRivals(of holder: NodeModel, _ vrid: VRID) -> [NodeModel] {
+    guard let theirs = effectivePriority(holder, vrid) else { return [] }
+    let rivals = nodes.filter { node in
+      guard let priority = effectivePriority(node, vrid) else { return false }
+      return isHealthy(node, at: priority, vrid) || isWorseOff(holder, theirs, than: node, priority, vrid)
+    }
+    let highest = rivals.compactMap { effectivePriority($0, vrid) }.max()
+    return rivals.filter { effectivePriority($0, vrid) == highest }
+  }
+
   private func isDamped(_ node: NodeModel, _ vrid: VRID) -> Bool { node.dampedUntil[vrid].map { time < $0 } ?? false }
 
   /// Whether trackers have taken more from a holder's priority than from another node's.

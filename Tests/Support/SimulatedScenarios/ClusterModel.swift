@@ -39,6 +39,8 @@ public struct ClusterModel: Sendable {
   private(set) var leaseEnd = Instant(sinceBoot: .zero)
   /// Until when a holder may be waiting in the prepare step of a handover for a successor that has just died.
   private(set) var readinessEnd = Instant(sinceBoot: .zero)
+  /// The virtual routers whose holder may put off a failover. See ``mayAwaitChecks(_:)``.
+  private(set) var awaitingChecks: [VRID] = []
   public private(set) var longestInterval: Duration
   private(set) var longestDelay: Duration = .zero
   private(set) var compatibility = WireCompatibility()
@@ -129,10 +131,14 @@ extension ClusterModel {
     compatibility.extend(for: nodes, at: time, until: step.time + worstLatency)
     time = step.time
     for event in step.trace { take(event) }
+    if !awaitingChecks.isEmpty { lastDisturbance = time }
+    awaitingChecks = vrids.filter(mayAwaitChecks)
   }
 
   private mutating func take(_ event: TraceEvent) {
     switch event {
+    case .incident(.fail): break
+    case .polled(let name, let check, let hasPassed): change(name) { $0.runs[check] = hasPassed }
     case .incident(let incident):
       lastDisturbance = time
       if incident.isInterruption { lastInterruption = time }
@@ -209,7 +215,7 @@ extension ClusterModel {
         $0.lastThaw = now
       }
     case .hang(let name, let isHanging): change(name) { $0.isHanging = isHanging && ($0.isRunning || $0.isStopping) }
-    case .port: break
+    case .port, .fail: break
     case .firewall(let name, let isUp): change(name) { $0.hasFirewall = isUp }
     case .linkDown(let name): change(name) { $0.hasLink = false }
     case .linkUp(let name): change(name) { $0.hasLink = true }
@@ -260,7 +266,8 @@ extension ClusterModel {
 extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
-    case .start, .startPlain, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .port, .reload:
+    case .start, .startPlain, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .port, .reload,
+      .fail:
       false
     case .freeze, .thaw, .stall, .delay, .hang, .firewall, .linkDown, .linkUp, .cut, .block, .partition, .heal,
       .quality,
@@ -275,6 +282,7 @@ extension TraceEvent {
   /// Whether the event can cause transitions.
   var isDisturbance: Bool {
     switch self {
+    case .incident(.fail), .polled: false
     case .incident, .noticed: true
     case .sent, .named, .moved, .discarded, .transition, .installed, .removed, .expired, .taken, .followed,
       .handover, .script,

@@ -59,7 +59,7 @@ extension TraceEvent {
   fileprivate var mayMoveAddresses: Bool {
     switch self {
     case .incident, .installed, .removed, .expired, .taken: true
-    case .noticed, .sent, .named, .moved, .discarded, .transition, .announced, .learned, .spinning, .followed,
+    case .noticed, .sent, .named, .moved, .discarded, .transition, .announced, .learned, .spinning, .polled, .followed,
       .handover, .script:
       false
     }

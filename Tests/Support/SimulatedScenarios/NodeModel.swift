@@ -37,6 +37,8 @@ public struct NodeModel: Sendable {
   public var knowsLink = true
   /// The tracker results that vipd knows of.
   public var trackers: [String: Bool] = [:]
+  /// Whether the latest run of each polled check has passed.
+  var runs: [String: Bool] = [:]
   /// For each virtual router, until when this node may not preempt a healthy holder, because it has failed
   /// repeatedly.
   private(set) var dampedUntil: [VRID: Instant] = [:]

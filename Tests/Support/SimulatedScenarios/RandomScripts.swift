@@ -17,7 +17,8 @@ extension Scenario {
   private mutating func appendPlannedMove(using random: inout SplitMix64) {
     let router = random.one(of: blueprint.routers)
     let preferred = given(router.candidates.max { $0.priority < $1.priority }).node
-    let failedChecks = router.trackers.map { ExternalEvent.tracker($0.tracker, on: preferred, isUp: false) }
+    let immediate = router.trackers.filter { blueprint.checks[$0.tracker] == nil }
+    let failedChecks = immediate.map { ExternalEvent.tracker($0.tracker, on: preferred, isUp: false) }
     let commands: [ExternalEvent] = [
       .stop(preferred), .drain(preferred, isForced: false),
       .move(preferred, to: random.one(of: router.candidates).node),

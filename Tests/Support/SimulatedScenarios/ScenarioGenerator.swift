@@ -28,13 +28,15 @@ public struct ScenarioGenerator {
   private var rollout: [Scenario.Happening] = []
 
   /// Even seeds have a default file. A third of all scenarios have notify scripts, and about a sixth have
-  /// `failover: true` and closed ports. Every sixteenth seed has those at a web proxy's 300 ms.
+  /// `failover: true` and closed ports. Every sixteenth seed has those at a web proxy's 300 ms. Every third seed has two
+  /// polled checks with `rise` and `fall`.
   ///
   /// - Parameter seed: for generating the scenario, and for running it.
   public static func scenario(seed: UInt64) -> Scenario {
     let fileKind: FileKind = seed.isMultiple(of: 2) ? .defaults : .tuned
     let isLikeWebProxy = seed % 16 == 15
     var scenario = baseScenario(seed: seed, fileKind, centiseconds: isLikeWebProxy ? 30 : nil)
+    if seed.isMultiple(of: 3) { scenario.addPolledChecks(to: fileKind) }
     var random = SplitMix64(seed: seed.byteSwapped)
     for index in scenario.blueprint.routers.indices where fileKind == .tuned {
       scenario.blueprint.routers[index].keepsConnections = random.happens(perMille: 500)

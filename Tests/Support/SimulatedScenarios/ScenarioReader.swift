@@ -4,6 +4,7 @@
 //   seed 7
 //   node swarm1 10.0.10.31,fd10::31 eth1 10.0.20.31
 //   router ingress vrid 12 addresses 10.0.10.39/24 members swarm1:200,swarm2:150 preempt true track docker:-120
+//   check docker every 5s rise 1 fall 3
 //   client laptop
 //   at 5s: on eth1 partition swarm1 | swarm2 laptop
 //   at 10s: crash swarm1
@@ -41,6 +42,11 @@ extension Scenario {
     case "seed": seed = UInt64(try words.number())
     case "node": blueprint.nodes.append(try words.node())
     case "router": blueprint.routers.append(try words.router())
+    case "check":
+      let name = try words.next()
+      try words.expect("every")
+      blueprint.checks[name] = try PolledCheck(
+        interval: words.duration(), rise: words.number(after: "rise"), fall: words.number(after: "fall"))
     case "client": blueprint.clients.append(try words.next())
     case "at":
       let time = try words.duration()
@@ -88,7 +94,8 @@ private struct Words {
     for word in phrase.split(separator: " ") where !take(String(word)) { throw error("missing '\(word)'") }
   }
 
-  mutating func number() throws -> Int {
+  mutating func number(after phrase: String = "") throws -> Int {
+    try expect(phrase)
     let word = try next()
     guard let number = Int(word) else { throw error("'\(word)' is not a number") }
     return number
@@ -250,6 +257,10 @@ extension Words {
       try expect("on")
       let node = try next()
       return [.incident(.tracker(tracker, on: node, isUp: try isUp()))]
+    case "fail":
+      let check = try next()
+      try expect("on")
+      return [.incident(.fail(check, on: try next(), runs: try number(after: "runs")))]
     case "reload": return [.reload(try next(), router: try next(), try change())]
     case "cut":
       let from = try next()

@@ -13,6 +13,9 @@ extension Scenario {
       "node \(node.name) \(list(node.addresses))" + node.homes.map { " \($0.network) \($0.address)" }.joined()
     }
     lines += blueprint.routers.map(\.text)
+    for (name, check) in blueprint.checks.sorted(by: { $0.key < $1.key }) {
+      lines.append("check \(name) every \(check.interval.text) rise \(check.rise) fall \(check.fall)")
+    }
     lines += blueprint.clients.map { "client \($0)" }
     lines.append("")
     for entry in script {

@@ -48,7 +48,7 @@ public struct Transcript: Sendable {
 
   /// A hash of the text, to compare runs: FNV-1a, 64 bits.
   public var digest: UInt64 {
-    text.utf8.reduce(0xcbf2_9ce4_8422_2325) { ($0 ^ UInt64($1)) &* 0x100_0000_01b3 }
+    text.utf8.fnv1aHash
   }
 
   mutating func record(_ step: Step) {
@@ -108,6 +108,8 @@ public struct Transcript: Sendable {
       write(time, "**", "\(incident)")
     case .noticed(let node, .tracker(let tracker, let isUp)):
       write(time, node, "sees \(tracker) \(isUp ? "up" : "down")")
+    case .polled(let node, let check, let hasPassed):
+      write(time, node, "a run of \(check) \(hasPassed ? "passes" : "fails")")
     case .noticed(let node, .demoted(let vrid, let isDemoted)):
       write(time, node, "\(name(vrid)): \(isDemoted ? "demoted" : "no longer demoted")")
     case .noticed(_, .started), .noticed(_, .stopped), .noticed(_, .link), .noticed(_, .reloaded),
@@ -250,6 +252,7 @@ extension ExternalEvent: CustomStringConvertible {
     case .port(let node, let isOpen): "port \(node) \(isOpen ? "up" : "down")"
     case .firewall(let node, let isUp): "firewall \(node) \(isUp ? "up" : "down")"
     case .manual(let node, let isThere): "manual \(node) \(isThere ? "up" : "down")"
+    case .fail(let check, let node, let runs): "fail \(check) on \(node) runs \(runs)"
     case .tracker(let tracker, let node, let isUp): "tracker \(tracker) on \(node) \(isUp ? "up" : "down")"
     case .reload(let node, _): "reload \(node)"
     case .cut(let from, let to, let family): "cut \(from) > \(to)\(family.map { " \($0.rawValue)" } ?? "")"

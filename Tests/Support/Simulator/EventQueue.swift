@@ -18,6 +18,8 @@ struct EventQueue: Sendable {
     case frame([UInt8], client: Int)
     /// A tracker was checked for the first time since vipd was started on a node.
     case firstCheck(String, node: Int)
+    /// A polled check may be due.
+    case poll(String, node: Int)
     /// The kernel checks whether the lease of a virtual router's addresses has ended.
     case leaseEnd(VRID, node: Int)
     /// The timer of a plain peer may be due.

@@ -40,6 +40,8 @@ public enum ExternalEvent: Sendable, Hashable {
   /// An admin adds the virtual addresses that the host does not have, or removes them again.
   case manual(String, isThere: Bool)
   case tracker(String, on: String, isUp: Bool)
+  /// The next runs of a ``PolledCheck`` fail, and the later ones pass.
+  case fail(String, on: String, runs: Int)
   /// vipd gets SIGHUP, and reads a file with this content.
   case reload(String, [VirtualRouterConfiguration])
   /// All packets in this direction are lost; with a family, only those of that family. The link keeps its carrier.

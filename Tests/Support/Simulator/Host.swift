@@ -11,6 +11,7 @@ public struct Host: Sendable {
   public var configurations: [VirtualRouterConfiguration] { didSet { learnAddresses() } }
   /// Whether the check of each tracker succeeds. Default: true.
   var trackers: [String: Bool] = [:]
+  var checks: [String: PolledCheck]
   var hasPower = false
   /// The interfaces without link.
   var downLinks: Set<Int> = []
@@ -94,6 +95,7 @@ public struct Host: Sendable {
     case frame(ReceivedFrame)
     case envelope(ReceivedEnvelope)
     case tracker(String, isUp: Bool)
+    case run(check: String)
     /// Of the interface that VRRP uses.
     case link(isUp: Bool)
     /// The kernel's addresses or other interfaces changed, but vipd did not change them.
@@ -112,6 +114,7 @@ public struct Host: Sendable {
   ///   - networks: the names of the interfaces.
   init(_ node: SimulatedCluster.NodeSetup, number: Int, networks: [String]) {
     name = node.name
+    checks = node.checks
     self.number = number
     configurations = node.virtualRouters
     addInterfaces(networks)

@@ -25,6 +25,8 @@ public struct SimulatedCluster: Sendable, Hashable {
     public var virtualRouters: [VirtualRouterConfiguration]
     /// Its own addresses on other networks than VRRP's.
     public var homes: [Home]
+    /// The trackers that have an interval, by name. The others report each change at once.
+    public var checks: [String: PolledCheck] = [:]
 
     public init(name: String, virtualRouters: [VirtualRouterConfiguration], homes: [Home] = []) {
       self.name = name

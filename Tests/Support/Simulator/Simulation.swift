@@ -145,6 +145,8 @@ extension Simulation {
       trace.append(.learned(client: clients[client].name, address, at: node.name))
     case .firstCheck(let tracker, let node):
       deliver(.tracker(tracker, isUp: hosts[node].trackers[tracker] ?? true), to: node)
+    case .poll(let check, let node):
+      if hosts[node].checks[check]?.nextRun == now { deliver(.run(check: check), to: node) }
     case .leaseEnd(let vrid, let node):
       checkLease(vrid, on: node)
     case .plainTimer(let node): servePlainTimer(on: node)
@@ -193,6 +195,7 @@ extension Simulation {
       let node = networks.number(of: name)
       hosts[node].trackers[tracker] = isUp
       deliver(.tracker(tracker, isUp: isUp), to: node)
+    case .fail(let check, let name, let runs): hosts[networks.number(of: name)].checks[check]?.failingRuns = runs
     case .reload(let name, let configurations):
       let node = networks.number(of: name)
       networks.add(configurations)
@@ -230,7 +233,10 @@ extension Simulation {
     hosts[node].reconciler.updateInterfaces(hosts[node].interfaces)
     handle(.start(hosts[node].interfaces), on: node)
     for tracker in hosts[node].configurations.trackerNames {
-      queue.add(.firstCheck(tracker, node: node), at: now + Self.firstCheckDelay)
+      let isPolled = hosts[node].checks[tracker] != nil
+      let time = now + Self.firstCheckDelay
+      hosts[node].checks[tracker]?.restart(at: time)
+      queue.add(isPolled ? .poll(tracker, node: node) : .firstCheck(tracker, node: node), at: time)
     }
   }
 
@@ -286,6 +292,7 @@ extension Simulation {
     case .tracker(let tracker, let isUp):
       trace.append(.noticed(name, .tracker(tracker, isUp: isUp)))
       report(tracker, isUp: isUp, on: node)
+    case .run(let check): run(check, on: node)
     case .link(let isUp):
       trace.append(.noticed(name, .link(isUp: isUp)))
       look(on: node)
@@ -355,7 +362,8 @@ extension Simulation {
     if directives.contains(where: \.isJoin) { handle(.notJoined([:]), on: node) }
     if directives.contains(.kernel(.countTraffic)) { handle(.traffic(traffic(of: node)), on: node) }
     for case .daemon(.recheck(let trackers)) in directives {
-      for tracker in trackers {
+      for check in trackers where hosts[node].checks[check] != nil { lineUp(.run(check: check), for: node) }
+      for tracker in trackers where hosts[node].checks[tracker] == nil {
         if let isUp = hosts[node].vipd?.conditions.trackers[tracker]?.isUp { report(tracker, isUp: isUp, on: node) }
       }
     }
@@ -365,7 +373,17 @@ extension Simulation {
     if startsAgain { start(node) }
   }
 
-  /// A tracker with the name `backend` is polled.
+  private mutating func run(_ check: String, on node: Int) {
+    guard let result = hosts[node].checks[check]?.run(at: now), let poll = result.poll else { return }
+    let name = hosts[node].name
+    let old = hosts[node].vipd?.conditions.trackers[check]
+    if poll.hasPassed != old?.poll?.hasPassed { trace.append(.polled(name, check: check, hasPassed: poll.hasPassed)) }
+    if result.isUp != old?.isUp { trace.append(.noticed(name, .tracker(check, isUp: result.isUp))) }
+    if let next = hosts[node].checks[check]?.nextRun { queue.add(.poll(check, node: node), at: next) }
+    handle(.tracker(check, result), on: node)
+  }
+
+  /// A tracker with the name `backend` counts as polled, although it is no ``PolledCheck``.
   private mutating func report(_ tracker: String, isUp: Bool, on node: Int) {
     let poll = TrackerResult.Poll(hasPassed: isUp, begin: now, timeout: .milliseconds(100))
     handle(.tracker(tracker, TrackerResult(isUp: isUp, poll: tracker == "backend" ? poll : nil)), on: node)

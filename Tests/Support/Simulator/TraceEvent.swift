@@ -19,6 +19,8 @@ public enum TraceEvent: Sendable, Hashable {
   case incident(ExternalEvent)
   /// vipd on this node received an input other than an advertisement.
   case noticed(String, Notice)
+  /// A polled check has another result than in its previous run, whether or not that changes its tracker.
+  case polled(String, check: String, hasPassed: Bool)
   case sent(Sending)
   /// A holder asks another node to take over.
   case named(String, successor: String, VRID)

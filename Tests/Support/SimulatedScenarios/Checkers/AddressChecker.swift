@@ -39,7 +39,7 @@ struct AddressChecker: Checker {
       if announcement.holder != announcement.node, isHeld {
         return "\(announcement.node) announces \(announcement.address) for \(announcement.holder), but holds it"
       }
-    case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .learned, .spinning, .followed,
+    case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .learned, .spinning, .polled, .followed,
       .handover, .script:
       break
     }
@@ -83,7 +83,7 @@ extension TraceEvent {
   fileprivate var concernsAddresses: Bool {
     switch self {
     case .transition, .installed, .removed, .expired, .taken, .announced, .noticed, .incident: true
-    case .sent, .named, .moved, .discarded, .learned, .spinning, .followed, .handover, .script: false
+    case .sent, .named, .moved, .discarded, .learned, .spinning, .polled, .followed, .handover, .script: false
     }
   }
 }

@@ -61,7 +61,7 @@ struct AdvertisementChecker: Checker {
       case .discarded(let node, let reason, let vrid):
         "\(node), VRID \(vrid?.description ?? "unknown"), discards a peer's advertisement: \(reason.rawValue)"
       case .incident, .noticed, .named, .moved, .transition, .installed, .removed, .expired, .taken, .announced,
-        .learned, .spinning, .followed, .handover, .script:
+        .learned, .spinning, .polled, .followed, .handover, .script:
         nil
       }
     }

@@ -46,6 +46,7 @@ struct HandOverChecker: Checker {
         if active.count == 1 { settled[vrid] = active[0] }
       }
     }
+    for vrid in model.awaitingChecks { expectedTakeovers[vrid] = nil }
     return violations
   }
 
@@ -71,7 +72,7 @@ struct HandOverChecker: Checker {
     case .incident, .noticed, .sent, .named, .moved, .discarded, .transition, .installed, .removed,
       .expired, .taken,
       .announced,
-      .learned, .spinning, .followed, .handover, .script:
+      .learned, .spinning, .followed, .handover, .script, .polled:
       break
     }
   }

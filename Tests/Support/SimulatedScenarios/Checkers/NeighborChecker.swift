@@ -70,7 +70,7 @@ struct NeighborChecker: Checker {
       }
     case .incident, .noticed, .sent, .named, .moved, .discarded, .installed, .removed, .expired,
       .taken, .learned,
-      .spinning, .followed, .handover, .script:
+      .spinning, .polled, .followed, .handover, .script:
       break
     }
   }

@@ -106,7 +106,8 @@ extension TraceEvent {
   fileprivate var mayChangeHolders: Bool {
     switch self {
     case .incident, .noticed, .transition, .installed, .removed, .expired, .taken: true
-    case .sent, .named, .moved, .discarded, .announced, .learned, .spinning, .followed, .handover, .script: false
+    case .sent, .named, .moved, .discarded, .announced, .learned, .spinning, .polled, .followed, .handover, .script:
+      false
     }
   }
 }

@@ -92,7 +92,8 @@ struct OneHolderChecker: Checker {
 extension TraceEvent {
   fileprivate var mayChangeHolders: Bool {
     switch self {
-    case .sent, .named, .moved, .announced, .discarded, .learned, .spinning, .followed, .handover, .script: false
+    case .sent, .named, .moved, .announced, .discarded, .learned, .spinning, .polled, .followed, .handover, .script:
+      false
     case .incident, .noticed, .transition, .installed, .removed, .expired, .taken: true
     }
   }

@@ -85,7 +85,7 @@ struct StabilityChecker: Checker {
         .expired,
         .taken, .announced,
         .learned,
-        .spinning:
+        .spinning, .polled:
         break
       }
     }
