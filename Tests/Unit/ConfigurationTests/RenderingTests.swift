@@ -10,6 +10,12 @@ import TextOutput
     CheckReport(ClusterFile.parse(text: text, fileName: "vipd.yaml"))
   }
 
+  @Test("The prediction says that it assumes 0 in a weight file", arguments: ["", ", holds: weight"])
+  func weightFile(option: String) {
+    let text = report(clusterFile(trackers: "trackers: {docker: {file: {path: /run/load\(option)}}}")).text()
+    #expect(text.contains("takes over") && text.contains("assumes 0 in /run/load") == !option.isEmpty, "\(text)")
+  }
+
   @Test("An error is shown with its line, a caret, and a hint")
   func errors() {
     let text = report(

@@ -102,6 +102,7 @@ private struct ConfigurationSummary {
       style("virtual router \(router.name)", .bold) + ": \(addresses(of: router))",
       "  VRID \(router.advertisedVRID), advertised every \(router.interval)\(nonDefaultSettings(of: router))",
     ]
+    lines += assumedWeights(in: router)
     lines += holders(of: router, cases)
     if !router.tracksPrimary { lines += failoverTimeLines(in: cases) }
     if router.interval < .oneSecond, !router.keepsConnections {
@@ -118,6 +119,14 @@ private struct ConfigurationSummary {
       lines += effects(of: tracker, router.tracksPrimary ? [] : cases)
     }
     return (lines + demotionLines).joined(separator: "\n")
+  }
+
+  /// A note for each weight file, whose number on each node this summary cannot know.
+  private func assumedWeights(in router: ClusterConfiguration.VirtualRouterEntry) -> [String] {
+    router.trackers.compactMap { tracked in
+      guard case .file(let file)? = cluster.tracker(named: tracked.tracker)?.kind, file.holdsWeight else { return nil }
+      return "  note: this prediction assumes 0 in \(file.path); another number can outweigh a failed check"
+    }
   }
 
   /// What `failover: true` does, and where a demoted node ranks.
