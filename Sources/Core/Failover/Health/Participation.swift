@@ -55,6 +55,8 @@ public struct Participation: Sendable {
     /// Whether no other host was heard since the link came up, so the switch port may still block. See
     /// ``PortProbation``.
     var hasHeardNobody: Bool
+    /// See ``FailbackProbation``.
+    var awaitsHolderOnOwnNetwork = false
     /// Whether the host can serve only one of the two address families.
     var lacksFamily = false
     /// Whether this node and the holder are both demoted.
@@ -136,7 +138,8 @@ public struct Participation: Sendable {
     // the worse of the two.
     let mayPreempt = configuration.preemption != .never || situation.sharesDemotionWithHolder
     guard mayPreempt, situation.mayFailBack else { return .never }
-    return isDamped(at: now) || !node.hasChecked(configuration) ? .later : .atOnce
+    let mustWait = isDamped(at: now) || !node.hasChecked(configuration) || situation.awaitsHolderOnOwnNetwork
+    return mustWait ? .later : .atOnce
   }
 
   private func isDamped(at now: Instant) -> Bool {

@@ -16,7 +16,7 @@ public struct PortProbation: Sendable {
 
   /// The maximum length of a probation. Spanning tree blocks a port for up to 50 s: Max Age, and twice Forward Delay.
   /// IEEE 802.1D §8.10.2
-  private static let maxBlockedTime = Duration.seconds(60)
+  static let maxBlockedTime = Duration.seconds(60)
 
   /// Starts, shortens, or ends the probation.
   ///

@@ -170,6 +170,7 @@ extension RouterController {
       }
     }
     guard inputs.isFromPeer(received) else { return .conditions }
+    health.failbackProbation.recordHolder(isOnOwnNetwork: true)
     return .advertisement(
       inputs.members.observedRouter(of: received, in: inputs.configuration, holder: election.holder, at: now))
   }
@@ -185,6 +186,9 @@ extension RouterController {
     reporter.recordHello(of: member, isHolder: isActive)
     if report.succession != oldSuccession { recordAborts(in: report.succession, after: oldSuccession, at: now) }
     health.updatePin(after: member, isHolder: isActive, inputs, at: now)
+    if member.isActive {
+      health.failbackProbation.recordHolder(isOnOwnNetwork: !inputs.isHeardOnlyOnOtherNetworks(origin.member, at: now))
+    }
     return .hello(member)
   }
 
@@ -211,6 +215,7 @@ extension RouterController {
       let conditions = health.assess(
         inputs, roleHistory, heldAddresses, isHolder: isActive, isResuming: event.isRestartAsHolder, &outbox, at: now)
       perform(election.handle(event, under: conditions, at: now), &outbox, at: now)
+      if election.phase.handover != nil { health.failbackProbation.recordHandover() }
       if role == oldRole { return }
       event = .conditions
     }
@@ -243,6 +248,7 @@ extension RouterController {
     let hasSuccessor = election.holder != nil
     roleHistory.record(transition, hasSuccessor: hasSuccessor, at: now)
     hooks.cancelRepetitions()
+    if transition.from == .initialize { health.failbackProbation.begin(at: now) }
     if transition.to == .active {
       heldAddresses.acquire(areInstalled: transition.reason == .resumption, &outbox)
       lingerEnd = nil

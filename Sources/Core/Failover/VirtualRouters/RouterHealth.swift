@@ -10,6 +10,7 @@ import VRRP
 struct RouterHealth: Sendable {
   private(set) var participation: Participation
   private(set) var comparison = CheckComparison()
+  var failbackProbation = FailbackProbation()
   private var refusedSends = RefusedSends()
   /// Whether a check fails on this node, and the holder is no healthier. The `Connections` module then leaves this
   /// node's old connections alone, because their clients would gain nothing from a reset.
@@ -22,7 +23,7 @@ struct RouterHealth: Sendable {
   }
 
   /// When an assessment may have a different result even without an event.
-  var deadline: Instant? { earliest(participation.deadline, comparison.deadline) }
+  var deadline: Instant? { earliest(participation.deadline, comparison.deadline, failbackProbation.waitEnd) }
 
   /// Updates this node's fitness, and returns everything that the election needs to know.
   ///
@@ -31,6 +32,7 @@ struct RouterHealth: Sendable {
     _ inputs: RouterInputs, _ history: RoleHistory, _ addresses: HeldAddresses, isHolder: Bool, isResuming: Bool,
     _ outbox: inout Outbox, at now: Instant
   ) -> ElectionConditions {
+    failbackProbation.expire(at: now)
     let isDemoted = participation.demotion != nil
     let situation = Participation.Situation(
       blocker: hostBlocker(inputs, addresses, isHolder: isHolder, at: now),
@@ -38,6 +40,7 @@ struct RouterHealth: Sendable {
       isEligible: inputs.members.allNameThisNode(at: now),
       mayFailBack: history.memberThatMissesThisNode(among: inputs.members, at: now) == nil,
       hasHeardNobody: inputs.nodeEnvironment.hasHeardNobody,
+      awaitsHolderOnOwnNetwork: failbackProbation.waitEnd != nil,
       lacksFamily: inputs.binding.familyFailure != nil,
       sharesDemotionWithHolder: isDemoted && inputs.members.isHolderDemoted(in: inputs.configuration, at: now))
     participation.assess(inputs.configuration, inputs.nodeEnvironment.conditions, situation, at: now)

@@ -41,6 +41,14 @@ struct RouterInputs: Sendable {
     members.isPeer(received.source, received.advertisement, in: configuration)
   }
 
+  /// Whether a member's hellos arrive only over networks that carry neither this virtual router's advertisements nor its
+  /// addresses.
+  func isHeardOnlyOnOtherNetworks(_ member: Member, at now: Instant) -> Bool {
+    guard let placement = binding.placement else { return false }
+    let own = placement.vrrpInterfaces.values.map(\.index) + placement.addressInterfaces.values.map(\.index)
+    return member.paths.arrivesOnly(outside: Set(own), at: now)
+  }
+
   /// Whether `vipctl move` has pinned the addresses to another holder. The priority of a pin is not enough to tell,
   /// because any VRRP router may advertise it, so the holder's hellos must confirm the pin.
   func isPinned(to holder: ActiveRouter) -> Bool {

@@ -15,6 +15,8 @@ extension RouterController {
   @inline(__always) public var members: RouterMembers { inputs.members }
   @inline(__always) public var participation: Participation { health.participation }
   public var isFailureShared: Bool { health.isFailureShared }
+  /// Until when this node waits to hear the holder on the virtual router's own network; nil if it does not wait.
+  public var failbackProbationEnd: Instant? { health.failbackProbation.waitEnd }
   public var addressFailures: AddressFailures { heldAddresses.failures }
   public var splitBrain: SplitBrain { reporter.splitBrain }
   public var transitionCount: Int { reporter.transitionCount }

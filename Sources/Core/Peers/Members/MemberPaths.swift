@@ -45,6 +45,12 @@ public struct MemberPaths: Sendable {
     Set(EnvelopeTransport.allCases.filter { transport in arrival(by: transport).isWithinPeerTimeout(of: now) })
   }
 
+  /// Whether the member's envelopes arrive, but on none of these interfaces.
+  public func arrivesOnly(outside interfaces: Set<Int>, at now: Instant) -> Bool {
+    let working = arrivals.filter { now - $0.value.time < PeerTiming.peerTimeout }.keys
+    return !working.isEmpty && interfaces.isDisjoint(with: working.map(\.interfaceIndex))
+  }
+
   /// The member's hardware address on a network, as its frames show it.
   public func hardwareAddress(on interface: Int) -> MACAddress? {
     if interface == interfaceIndex { return hardwareAddress }

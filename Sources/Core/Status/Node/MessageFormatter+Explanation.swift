@@ -87,6 +87,11 @@ extension MessageFormatter {
       }
       return "but \(node) does not receive this node's hellos"
     case .delay:
+      if let end = router.failbackProbationEnd {
+        let rest = max(.zero, end - now)
+        return "but waits up to \(rest.inWords) to hear \(name(of: holder.address)) on this network, "
+          + "because this node's switch port may still block traffic"
+      }
       let failures = router.participation.damping.failures
       let cause = failures > 1 ? "has failed \(failures) times, so it " : ""
       let rest = max(.zero, (router.participation.dampingEnd ?? now) - now)
