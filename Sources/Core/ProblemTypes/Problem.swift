@@ -212,6 +212,8 @@ extension Problem.Kind {
   public static let splitBrain: Self = "split_brain"
   /// Advertisements are lost in one direction.
   public static let oneWay: Self = "one_way"
+  /// Like ``oneWay``, if the two nodes hear each other only on another network. Only the nodes' reports have this kind.
+  public static let silentNetwork: Self = "silent_network"
   /// A standby receives the holder's Ethernet frames, but neither its advertisements nor its UDP datagrams.
   public static let noIPContact: Self = "no_ip_contact"
   /// Like ``noIPContact``, from a node that does exchange UDP with a third one. Only the nodes' reports have this kind.

@@ -74,7 +74,7 @@ final class ClusterWatchTests {
     var message = ReportMessage(report: local.report)
     message.report.health.problems = [problem]
     #expect(await receive(message.encoded)?.health.problems.map(\.text) == ["lost"])
-    #expect([problem].oneForEachCause == [])
+    #expect([problem].oneForEachCause(addresses: []) == [])
   }
 
   @Test("A report that is too long loses its oldest moves, and stays readable")

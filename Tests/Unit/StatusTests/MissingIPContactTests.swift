@@ -63,6 +63,6 @@ struct MissingIPContactTests {
       problem.peer = holder
       return problem
     }
-    #expect(reports.oneForEachCause.map(\.subject) == ["a and b"])
+    #expect(reports.oneForEachCause(addresses: []).map(\.subject) == ["a and b"])
   }
 }

@@ -18,6 +18,8 @@ public struct OneWayLink: Sendable, Hashable {
   public enum Cause: Sendable, Hashable {
     /// A firewall or the network drops the advertisements.
     case unknown
+    /// The hellos do not pass the virtual router's network either, but only another one. A switch port may lack the VLAN.
+    case network
     /// The configuration of the named node does not list the other node.
     case configuration(of: String)
     /// The two nodes are configured with different VRIDs. The value is the sender's.
@@ -45,14 +47,20 @@ extension RouterController {
       let missesThisHolder = isActive && member.report.lacksAdvertisements
       let isHolderThatMissesThisNode = member.isActive && isUnheard(by: member)
       if missesThisHolder || isHolderThatMissesThisNode {
-        links.append(OneWayLink(from: nodeName, to: member.node, cause: .unknown))
+        links.append(OneWayLink(from: nodeName, to: member.node, cause: causeOfLoss(with: member, among: all, at: now)))
       }
       if lacksAdvertisements(of: member, at: now) {
-        let cause: OneWayLink.Cause = member.report.vrid == vrid ? .unknown : .vrid(member.report.vrid)
+        let cause =
+          member.report.vrid == vrid ? causeOfLoss(with: member, among: all, at: now) : .vrid(member.report.vrid)
         links.append(OneWayLink(from: member.node, to: nodeName, cause: cause))
       }
     }
     return links
+  }
+
+  private func causeOfLoss(with member: MemberState, among all: Members, at now: Instant) -> OneWayLink.Cause {
+    let isNetworkSilent = all.contains { $0.node == member.node && inputs.isHeardOnlyOnOtherNetworks($0, at: now) }
+    return isNetworkSilent ? .network : .unknown
   }
 
   /// Whether a member is Active according to its hellos, but its advertisements do not arrive.
@@ -78,7 +86,7 @@ extension RouterController {
   public func isUnheard(by member: MemberState) -> Bool { roleHistory.isUnheard(by: member) }
 }
 
-/// Logs each one-way link once. A link without a known cause is logged only if it outlasts the next hello, because any
+/// Logs each one-way link once. A loss of packets is logged only if it outlasts the next hello, because any
 /// link can look one-way right after a stall.
 struct LinkReports: Sendable {
   /// When each link is due to be logged; nil if it has been logged.
@@ -91,7 +99,8 @@ struct LinkReports: Sendable {
     guard !links.isEmpty || !due.isEmpty else { return }
     due = due.filter { link, _ in links.contains(link) }
     for link in links {
-      var time = due[link] ?? (link.cause == .unknown ? now + Timing.nextHelloWait : now)
+      let isPacketLoss = [.unknown, .network].contains(link.cause)
+      var time = due[link] ?? (isPacketLoss ? now + Timing.nextHelloWait : now)
       let isDue = time.takeIfDue(at: now)
       // `.some` keeps the entry even if `time` is nil, so that the link is not logged again.
       due[link] = .some(time)

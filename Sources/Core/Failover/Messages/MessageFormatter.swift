@@ -159,9 +159,10 @@ extension MessageFormatter {
     var text = "\(configuration.name): \(link.to) does not receive the advertisements of \(link.from)"
     let advice: String
     switch link.cause {
-    case .unknown:
+    case .unknown, .network:
       var problem = Problem(
-        .oneWay, virtualRouter: configuration.name, subject: link.to, text, advice: "`vipctl doctor` on \(link.to)")
+        link.cause == .network ? .silentNetwork : .oneWay, virtualRouter: configuration.name, subject: link.to, text,
+        advice: "`vipctl doctor` on \(link.to)")
       problem.peer = link.from
       return problem
     case .configuration(let node):

@@ -63,10 +63,14 @@ public struct ClusterView: Sendable {
         diagnosis.location, state: diagnosis.state(given: problems), movesLastHour: recentMoves[router]?.count ?? 0,
         earlierTenure: earlierTenures[router])
     }
+    let causes = problems.oneForEachCause(addresses: addresses) { router in
+      cluster.reportedRoles(of: router).filter { $0.state == .backup }.map(\.node)
+    }
     self.cluster = cluster
     self.history = history
     summary = ClusterSummary(
-      problems: problems.oneForEachCause, addresses: addresses, awaitedNodes: cluster.awaitedNodes,
+      problems: causes, addresses: addresses,
+      awaitedNodes: cluster.awaitedNodes,
       uncheckedNodes: cluster.uncheckedNodes)
     for diagnosis in diagnoses { handoverRisks[diagnosis.election.vrid] = diagnosis.location.risks }
   }

@@ -260,7 +260,7 @@ extension OneWayLinkStatus {
   fileprivate init(_ link: OneWayLink) {
     let cause: Cause? =
       switch link.cause {
-      case .unknown: nil
+      case .unknown, .network: nil
       case .configuration: .file
       case .vrid: .vrid
       }

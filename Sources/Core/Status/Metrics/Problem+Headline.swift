@@ -8,6 +8,9 @@ extension Problem {
   /// Whether this problem says that no packets at all arrive at its node.
   var isAboutReceivingNothing: Bool { kind == .oneWay && subject == nil && virtualRouter == nil }
 
+  /// Whether this problem of the summary says that some nodes do not hear each other at all on one address's network.
+  public var isAboutSilentNetwork: Bool { kind == .oneWay && address != nil }
+
   /// The problem in a few words, without details that change.
   ///
   /// - Parameter nodes: all nodes that have this problem, if they should be named together.
@@ -51,6 +54,7 @@ extension Problem {
     case .firewall: "the firewall of \(node) drops its advertisements"
     case .notSent: "\(node) cannot send advertisements"
     case .oneWay where isAboutReceivingNothing: "\(node) receives no packets"
+    case .oneWay where isAboutSilentNetwork: "advertisements for \(address) do not reach \(subject ?? node)"
     case .oneWay: "advertisements do not reach \(subject ?? node)"
     case .noIPContact: "no IP packets pass between \(subject ?? "two nodes")"
     case .unmanagedAddress: "another program has added \(address) on \(node)"

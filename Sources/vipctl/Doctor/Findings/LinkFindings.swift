@@ -24,7 +24,7 @@ struct LinkFindings: Sendable {
       let isExplained = cannotSend && link.from == status.node
       return !isExplained && !isDroppedHere(link)
     }
-    var findings = combinedFindings(for: otherLosses)
+    var findings = silentNetworks + combinedFindings(for: otherLosses)
     let senders = links.filter(isDroppedHere).map(\.from)
     if !senders.isEmpty {
       let seen = "advertisements of \(senders.inWords) reach this host, but its kernel drops them"
@@ -38,22 +38,58 @@ struct LinkFindings: Sendable {
 
   private static let risk = "if vipd's own messages between the nodes are lost too, two nodes hold the address"
 
-  private var links: [OneWayLinkStatus] { status.virtualRouters.flatMap { $0.oneWayLinks ?? [] }.uniqued }
+  /// The links that ``silentNetworks`` does not explain.
+  private var links: [OneWayLinkStatus] {
+    let explained = silentNetworks.map(\.virtualRouter)
+    return status.virtualRouters.flatMap { router in
+      (router.oneWayLinks ?? []).filter { link in
+        !explained.contains(router.name) || link.cause != nil || isDroppedHere(link, in: router)
+      }
+    }.uniqued
+  }
+
+  /// The status's suspicions of a missing VLAN, unless the doctor has seen the missing advertisements arrive.
+  private var silentNetworks: [Problem] {
+    (status.summary?.problems ?? []).filter(\.isAboutSilentNetwork).compactMap { problem in
+      let routers = status.virtualRouters.filter { $0.name == problem.virtualRouter }
+      let isFirewall = routers.contains { router in
+        (router.oneWayLinks ?? []).contains { isDroppedHere($0, in: router) }
+      }
+      if isFirewall, problem.subject == status.node { return nil }
+      var finding = problem
+      finding.severity = .error
+      finding.subject = problem.address
+      finding.consequence =
+        "clients cannot reach the node at fault, and the address leaves it only if a check fails"
+      return finding
+    }
+  }
 
   // MARK: This host's firewall
 
   private func isDroppedHere(_ link: OneWayLinkStatus) -> Bool {
+    status.virtualRouters.contains { router in
+      router.oneWayLinks?.contains(link) == true && isDroppedHere(link, in: router)
+    }
+  }
+
+  /// Whether the doctor has seen the advertisements that this virtual router misses. One on another network may have the
+  /// same VRID.
+  private func isDroppedHere(_ link: OneWayLinkStatus, in router: VirtualRouterStatus) -> Bool {
     guard link.to == status.node, link.cause == nil,
-      let sender = context.peers.first(where: { $0.name.rawValue == link.from })
+      let sender = context.peers.first(where: { $0.name.rawValue == link.from }),
+      let entry = context.routers.first(where: { $0.name.rawValue == router.name })
     else { return false }
-    let vrids = Set(context.routers.map(\.advertisedVRID))
+    let source = context.configuration.address(of: sender, in: entry, router.family)
+    let interface = context.interfaces.first { $0.name == router.interface }
     let ownAddresses = Set(context.interfaces.flatMap(\.addresses).map(\.ip))
     return (observations ?? []).contains { observation in
-      guard let advertisement = observation.advertisement, vrids.contains(advertisement.vrid) else { return false }
+      guard observation.advertisement?.vrid == entry.advertisedVRID else { return false }
       let packet = observation.packet
       // IPv6 multicast is sent from link-local addresses, which are not in the file.
       let isForeignLinkLocal = packet.source.isLinkLocal && !ownAddresses.contains(packet.source)
-      let isFromSender = sender.addresses.contains(packet.source) || isForeignLinkLocal
+      let isFromNeighbor = isForeignLinkLocal && packet.interfaceIndex == interface?.index
+      let isFromSender = packet.source == source || isFromNeighbor
       let isForThisHost = !packet.destination.isUnicast || ownAddresses.contains(packet.destination)
       return isFromSender && isForThisHost
     }

@@ -2,6 +2,7 @@ import Configuration
 import LinuxNetwork
 import NetworkTypes
 import ProblemTypes
+import Status
 import TextOutput
 import VRRP
 
@@ -29,13 +30,24 @@ struct Neighbors: Sendable {
     let targets = peerAddresses + free.map(\.ip)
     guard let holders = probe(targets, mustReply: Set(peerAddresses), on: interface, hardware) else { return [] }
     var findings: [Problem] = []
-    for peer in peers where holders[peer.address] == nil {
+    for peer in peers where holders[peer.address] == nil && !isVLANSuspected(toward: peer.node, on: interface) {
       findings.append(unreachablePeerFinding(peer.node, peer.address, interface))
     }
     for virtual in free {
       if let holder = holders[virtual.ip] { findings.append(addressInUseFinding(virtual, holder, interface)) }
     }
     return findings
+  }
+
+  /// Whether the status already says that this node or the peer does not hear the holder on this interface. An
+  /// unanswered probe then adds nothing, and the fault may be on this side.
+  private func isVLANSuspected(toward peer: ClusterConfiguration.NodeEntry, on interface: HostInterface) -> Bool {
+    guard let status = context.status, let problems = status.summary?.problems else { return false }
+    let affected = problems.filter(\.isAboutSilentNetwork).map(\.virtualRouter)
+    let routers = status.virtualRouters.filter { affected.contains($0.name) && $0.interface == interface.name }
+    return routers.flatMap { $0.oneWayLinks ?? [] }.contains { link in
+      [status.node, peer.name.rawValue].contains(link.to)
+    }
   }
 
   /// The virtual addresses that no host should have: vipd does not run here, and no router advertises them.

@@ -48,6 +48,10 @@ extension Testbed {
     try wire.require("nft", ["table bridge \(table) { chain forward { \(chain); }; }"])
   }
 
+  public func removeFilterAtSwitch(table: String) throws(TestbedError) {
+    try wire.require("nft", ["delete table bridge \(table)"])
+  }
+
   private static func directions(from sender: TestbedNode, to receiver: TestbedNode) throws(TestbedError) -> [String] {
     let ports = try receiver.ports()
     return try sender.ports().flatMap { from in ports.map { "\"\(from)\" . \"\($0)\"" } }
