@@ -69,6 +69,25 @@ struct ClusterShapeTests {
     #expect(!findings.contains("stop keepalived"))
   }
 
+  @Test("Only instances on several networks need gateway checks", arguments: ["eth0", "eth1"])
+  func gatewayChecks(link: String) throws {
+    let second = instance(link, "10.0.2.9").replacing("vrrp_instance \(link)", with: "vrrp_instance second")
+    let findings = try convert(instance("eth0", "10.0.1.9", vrid: 8) + second, own: ["10.0.1.N", "10.0.2.N"]).findings
+    #expect(findings.contains("a check of its network's gateway") == (link == "eth1"))
+  }
+
+  @Test(
+    "A sync group moves together only with preemption",
+    arguments: [("", false), ("nopreempt", true), ("state MASTER;nopreempt", false)])
+  func splittingGroup(keys: String, canSplit: Bool) throws {
+    let instances = instance("eth0", "10.0.1.9", vrid: 8, keys) + instance("eth1", "10.0.2.9", keys)
+    let file = "vrrp_sync_group g {;group { eth0 eth1 };};" + instances
+    let findings = try convert(file, own: ["10.0.1.N", "10.0.2.N"]).findings
+    #expect(findings.contains(/warning: g: .*one virtual router/) == canSplit)
+    #expect(findings.contains("move together") == !canSplit)
+    #expect(findings.contains("a check of every gateway of its sync group"))
+  }
+
   @Test("convert does not guess from a script's name that it asks for a primary")
   func noGuessAtPrimary() throws {
     #expect(try !convert(tracking("/etc/is_master.sh")).findings.contains("primary: true"))

@@ -67,9 +67,24 @@ struct Merger {
       }
       cluster.virtualRouters.append(entry)
     }
+    warnOfSeveralNetworks(routers)
     cluster.trackers = trackerConverter.trackers
     cluster.signing = signing(of: routers)
     return ClusterDraft(cluster: cluster, routers: routers, trackerPlaces: trackerConverter.places)
+  }
+
+  /// keepalived's instances are independent of each other, but vipd's hellos over one network count for all of them.
+  private func warnOfSeveralNetworks(_ routers: [MatchedRouter]) {
+    for router in routers {
+      let interfaces = Set(router.members[0].host.settings.instances.compactMap(\.interface))
+      guard interfaces.count > 1 else { continue }
+      // With different checks, the virtual routers of a sync group would split.
+      let isInGroup = router.members[0].syncedInstances.count > 1
+      let checks = isInGroup ? "a check of every gateway of its sync group" : "a check of its network's gateway"
+      log.warning(
+        "with several networks, vipd fails over from a switch port that loses its VLAN only if a check fails "
+          + "(give each virtual router \(checks))", about: router.best.name, at: router.place)
+    }
   }
 
   /// The keys for signed advertisements. vipd has one set for the whole cluster.
