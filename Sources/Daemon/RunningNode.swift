@@ -202,7 +202,7 @@ actor RunningNode {
     _ = try? await reload()
   }
 
-  private func reload() async throws(ControlFailure) -> String {
+  private func reload() async throws(ControlFailure) -> ControlConfirmation {
     defer { startPendingReload() }
     return try await reloader.reload()
   }
@@ -309,7 +309,7 @@ extension RunningNode: ControlSource {
   {
     let drainCommands = DrainCommands(context: context, drains: drains, connections: setup.connections, risks: risks)
     switch command {
-    case .reload: return ControlConfirmation(try await reload())
+    case .reload: return try await reload()
     case .compareFiles: return ControlConfirmation(try await reloader.compareFiles())
     case .drain(let request): return ControlConfirmation(try await drainCommands.drain(request))
     case .resume: return ControlConfirmation(try await drainCommands.resume())

@@ -23,14 +23,17 @@ public struct ControlConfirmation: Codable, Sendable, Hashable {
   public var message: String
   /// The names of the virtual routers that a move has chosen; nil for other commands.
   public var virtualRouters: [String]?
+  /// The warnings about the file that a reload has applied, one line each; nil for other commands, and from vipd 0.10.
+  public var warnings: [String]?
 
-  public init(_ message: String, virtualRouters: [String]? = nil) {
+  public init(_ message: String, virtualRouters: [String]? = nil, warnings: [String]? = nil) {
     self.message = message
     self.virtualRouters = virtualRouters
+    self.warnings = warnings
   }
 
   enum CodingKeys: String, CodingKey {
-    case message
+    case message, warnings
     case virtualRouters = "virtual_routers"
   }
 }

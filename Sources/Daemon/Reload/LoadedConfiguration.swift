@@ -1,6 +1,7 @@
 // Reads and checks the cluster file, its credentials, and the cluster key. That may block.
 
 import Configuration
+import Glibc
 import ProblemTypes
 
 /// A valid cluster file.
@@ -9,8 +10,10 @@ struct LoadedConfiguration: Sendable {
   var contents: [UInt8]
   /// Hash of the file's text.
   var digest: String
-  /// Warnings about the file, one line each.
-  var warnings: [String]
+  /// The warnings about places in the file.
+  private var fileWarnings: [Diagnostic]
+  /// The warnings about the cluster key, and about what a container hides.
+  private var hostWarnings: [String] = []
   var key: KeyFile.Reading
   var requiredFiles: [RequiredFile]
 
@@ -28,7 +31,7 @@ struct LoadedConfiguration: Sendable {
     let signingPaths = Set(cluster.signing?.files ?? []).sorted()
     try Credentials.fill(&cluster)
     digest = outcome.digest
-    warnings = outcome.diagnostics.filter { $0.severity == .warning }.map(\.description)
+    fileWarnings = outcome.diagnostics.filter { $0.severity == .warning }
     let reading = try source.keyFile.read()
     key = reading.checked(needsKey: cluster.needsKey)
 
@@ -36,6 +39,14 @@ struct LoadedConfiguration: Sendable {
     if let path = reading.path { files.append(RequiredFile(kind: .clusterKey, path: path)) }
     files.append(RequiredFile(kind: .clusterFile, path: source.path))
     requiredFiles = files.excludingCredentials(in: Credentials.directory)
-    if let problem = key.problem { warnings.append(problem.sentence) }
+    if let problem = key.problem { hostWarnings.append(problem.sentence) }
+    // Docker creates this file in each container.
+    if access("/.dockerenv", F_OK) == 0 { hostWarnings += cluster.containerWarnings }
   }
+
+  /// One line for each warning, for the log.
+  var warnings: [String] { fileWarnings.map(\.description) + hostWarnings }
+
+  /// The same for a terminal, where no log level marks them as warnings.
+  var labeledWarnings: [String] { fileWarnings.map(\.description) + hostWarnings.map { "warning: \($0)" } }
 }

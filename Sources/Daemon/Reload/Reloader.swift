@@ -81,8 +81,8 @@ final class Reloader {
       advice: "add the node to the file, or stop and disable vipd here")
   }
 
-  /// - Returns: What has changed, for the admin.
-  nonisolated(nonsending) func reload() async throws(ControlFailure) -> String {
+  /// - Returns: What has changed, and the file's warnings.
+  nonisolated(nonsending) func reload() async throws(ControlFailure) -> ControlConfirmation {
     guard !isReloading else { throw ControlFailure("a reload is already in progress (try again when it has finished)") }
     try context.requireRunning()
     isReloading = true
@@ -99,7 +99,7 @@ final class Reloader {
       diskState = .unchanged
       let changes = apply(loaded)
       await driver.waitForKernel()
-      return changes
+      return ControlConfirmation(changes, warnings: loaded.labeledWarnings)
     } catch {
       lastRejection = error.error
       reject(because: error.error)

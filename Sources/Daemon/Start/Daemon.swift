@@ -202,9 +202,7 @@ extension Daemon {
 
   private func load() throws -> LoadedConfiguration {
     let loaded = try LoadedConfiguration(source)
-    // Docker creates this file in each container.
-    let containerWarnings = access("/.dockerenv", F_OK) == 0 ? loaded.cluster.containerWarnings : []
-    for warning in loaded.warnings + containerWarnings { logger.warning("\(warning)") }
+    for warning in loaded.warnings { logger.warning("\(warning)") }
     return loaded
   }
 

@@ -152,12 +152,16 @@ struct VirtualRouterChecks {
         let sameFamily = node.addresses.filter { $0.family == address.family }
         return "\(node.name) (\(sameFamily.map(\.description).joined(separator: ", ")))"
       }
-      diagnostics.warn(
-        "not in the network of \(address): \(names.joined(separator: ", "))", at: place,
-        hint: outside.count < participants.count
-          ? "add the node's address in that network: address: [\(outside[0].addresses[0]), …]"
-          : "vipd installs it on the interface that has an address in that network; if there is none, correct the prefix length, or"
-            + " name the interface: {address: \(address), interface: eth1}")
+      let hint =
+        outside.count < participants.count
+        ? "add the node's address in that network: address: [\(outside[0].addresses[0]), …]"
+        : "vipd installs it on the interface that has an address in that network; if there is none, correct the prefix length, or"
+          + " name the interface: {address: \(address), interface: eth1}"
+      diagnostics.all.append(
+        Diagnostic(
+          severity: .warning, position: place.position,
+          message: "not in the network of \(address): \(names.joined(separator: ", "))",
+          hint: hint, outsideAddress: address.ip))
     }
   }
 

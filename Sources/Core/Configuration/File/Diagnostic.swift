@@ -1,5 +1,6 @@
 // An error or a warning about a place in a cluster file, and its text in the format of compilers.
 
+import NetworkTypes
 import TextOutput
 
 /// An error or a warning about a place in a cluster file.
@@ -24,6 +25,8 @@ public struct Diagnostic: Sendable, Hashable {
   public var hint: String?
   /// The line at `position`, without the newline.
   public var sourceLine = ""
+  /// The virtual address that is outside the nodes' networks, in a warning about that. A running vipd may report it too.
+  public var outsideAddress: IPAddress?
 
   public var line: Int { position.line }
   public var column: Int { position.column }

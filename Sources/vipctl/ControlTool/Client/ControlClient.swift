@@ -41,11 +41,10 @@ struct ControlClient: Sendable {
     return Duration.wallClock - time < Self.maxAgeOfLastMove ? move : nil
   }
 
-  /// - Returns: a description of the changes.
-  func reload(isDryRun: Bool = false) async throws(ClientFailure) -> String {
+  func reload(isDryRun: Bool = false) async throws(ClientFailure) -> ControlConfirmation {
     // Detects a frozen vipd within the normal timeout.
     _ = try await status()
-    return try await withLongTimeout.command(isDryRun ? "reload?dry_run=true" : "reload").message
+    return try await withLongTimeout.command(isDryRun ? "reload?dry_run=true" : "reload")
   }
 
   func drain(for duration: Duration?, force: Bool, wait: Bool) async throws(ClientFailure) -> ControlConfirmation {

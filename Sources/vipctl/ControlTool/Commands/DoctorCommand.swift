@@ -116,7 +116,8 @@ struct DoctorCommand: AsyncParsableCommand {
         "\(error)", why: "vipd does not start on a host that is not in its cluster file", fix: "ip -brief address")
     }
     let context = DoctorContext(
-      configuration: configuration, file: DoctorContext.File(path: path, digest: outcome.digest), node: ownNode,
+      configuration: configuration,
+      file: DoctorContext.File(path: path, digest: outcome.digest, warnings: outcome.diagnostics), node: ownNode,
       interfaces: interfaces, status: status)
     return await runDoctor(in: context)
   }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import ControlAPI
 import HostTools
 import Status
 import TextOutput
@@ -10,7 +11,7 @@ struct ReloadCommand: AsyncParsableCommand {
     abstract: "Reload the cluster file.",
     discussion: """
       Applies only what changed, after the first check of new or changed trackers. It prints their results, and \
-      exits with 0 even if one fails. A file with errors is rejected, and the current \
+      exits with 0 even if one fails. Warnings about the file go to standard error. A file with errors is rejected, and the current \
       configuration stays in effect.
       """)
 
@@ -19,5 +20,9 @@ struct ReloadCommand: AsyncParsableCommand {
 
   @OptionGroup var daemon: DaemonOptions
 
-  func run() async throws { Terminal.write(printable(try await daemon.client.reload(isDryRun: dryRun)) + "\n") }
+  func run() async throws {
+    let confirmation = try await daemon.client.reload(isDryRun: dryRun)
+    Terminal.write(printable(confirmation.message) + "\n")
+    for warning in confirmation.warnings ?? [] { Terminal.report(printable(warning)) }
+  }
 }

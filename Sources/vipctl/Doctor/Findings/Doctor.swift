@@ -51,6 +51,7 @@ public struct Doctor: Sendable {
     if let status = context.status {
       await addDaemonFindings(to: &findings, status: status, observations: observations)
     }
+    findings += FileFindings(context: context).findings(besides: findings)
     return findings.worstFirst
   }
 

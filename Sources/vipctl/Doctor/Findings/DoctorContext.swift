@@ -14,10 +14,12 @@ public struct DoctorContext: Sendable {
     var path: String
     /// The digest of the file's content, from `ClusterFile.Outcome`.
     var digest: String
+    var warnings: [Diagnostic]
 
-    public init(path: String, digest: String) {
+    public init(path: String, digest: String, warnings: [Diagnostic] = []) {
       self.path = path
       self.digest = digest
+      self.warnings = warnings
     }
   }
 

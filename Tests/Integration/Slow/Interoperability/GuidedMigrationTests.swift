@@ -1,6 +1,7 @@
 import FoundationEssentials
 import HostTools
 import NetworkTypes
+import ProblemTypes
 import TestTraits
 import Testbed
 import Testing
@@ -11,6 +12,10 @@ import Testing
 /// address, and run `doctor` before and after each step. A client sends requests all the time.
 @Suite("A migration with only vipctl", .secondTier, .runsClusters)
 struct GuidedMigrationTests {
+  private static func isOnlyPasswordNote(_ findings: [Problem]) -> Bool {
+    findings.map(\.text) == ["the password is sent in clear text, so it protects nothing"]
+  }
+
   /// /etc/keepalived/keepalived.conf, which is the same on each node and has conditions.
   private static let grown = """
     ! started in 2016, ask before you change anything
@@ -95,7 +100,9 @@ struct GuidedMigrationTests {
           try doctor.fix(finding, foundOn: node.name)
         }
         let healthy = try doctor.examine(node.name, ["--config", "/run/vipd.yaml"])
-        #expect(healthy.findings.isEmpty && healthy.status == .exited(0), "\(node.name): \(healthy.findings)")
+        #expect(
+          Self.isOnlyPasswordNote(healthy.findings) && healthy.status == .exited(0),
+          "\(node.name): \(healthy.findings)")
       }
 
       let client = try TrafficClient(from: laptop, to: Cluster.address, period: .milliseconds(5))
@@ -113,7 +120,7 @@ struct GuidedMigrationTests {
         let examination = try doctor.examine(name)
         // After five seconds, vipd warns of the nodes that still run keepalived. The tutorial says so.
         let unexpected = examination.findings.filter { $0.kind != .plainVRRP || name == "n1" }
-        #expect(unexpected == [], "\(name)")
+        #expect(Self.isOnlyPasswordNote(unexpected), "\(name)")
       }
       let record = client.stop()
       let twice = watch.timeWithTwoHolders(of: Cluster.address, from: begin, to: .now())
