@@ -191,10 +191,10 @@ final class Reloader {
     }
     alerts.apply(context.cluster, on: context.name, helper: context.helper)
 
-    let changes = [
-      routerChanges(since: oldRouters, in: oldCluster), keyChange, absence?.sentence, pendingRestart?.text,
-    ]
-    let message = (changes.compactMap(\.self) + checkResults).joined(separator: "; ")
+    var changes = [routerChanges(since: oldRouters, in: oldCluster)]
+    changes += loaded.cluster.addressChanges(since: oldCluster)
+    changes += [keyChange, absence?.sentence, pendingRestart?.text].compactMap(\.self)
+    let message = (changes + checkResults).joined(separator: "; ")
     for warning in loaded.warnings { context.reporter.logger.warning("\(warning)") }
     context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
     return message

@@ -71,7 +71,7 @@ extension ClusterConfiguration {
 
   /// fe80::200:5eff:fe00:2XX/64, where XX is the VRID. It is the modified EUI-64 interface identifier (RFC 4291 §2.5.1)
   /// of the virtual router MAC address 00-00-5E-00-02-XX (RFC 9568 §7.3), so no host has it already.
-  private static func linkLocalAddress(for vrid: VRID) -> InterfaceAddress {
+  static func linkLocalAddress(for vrid: VRID) -> InterfaceAddress {
     let prefix = UInt128(0xfe80) << 112
     let identifier: UInt128 = 0x0200_5eff_fe00_0200 | UInt128(vrid.rawValue)
     return valid(InterfaceAddress(address: .v6(IPv6Address(rawValue: prefix | identifier)), prefixLength: 64))
