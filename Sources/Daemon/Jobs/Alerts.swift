@@ -85,7 +85,7 @@ final class Alerts: Sendable {
         let isDue = entries[digest]?.rule.evaluate(state, isSender: isSender, at: .now())
         return isDue == true ? entries[digest] : nil
       }
-      if let due { deliver(AlertMessage(view, cluster: due.cluster), to: due) }
+      if let due { deliver(AlertMessage(view, cluster: due.cluster, after: due.rule.lastDelivered), to: due) }
     }
     return entries.withLock { $0.values.contains(where: \.rule.isCounting) }
   }

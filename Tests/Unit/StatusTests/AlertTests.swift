@@ -47,6 +47,47 @@ struct AlertTests {
     #expect(AlertMessage(view([silence]), cluster: "web").status.contains("swarm2 receives no packets"))
   }
 
+  /// The alert after a move from swarm2, if the previous alert named `earlierHolder`.
+  private func alert(cause: String, to: String = "swarm1", earlierHolder: String? = "swarm2", isOK: Bool = true)
+    -> String
+  {
+    let move = HistoryEntry(time: "", virtualRouter: "ingress", kind: .move(from: "swarm2", to: to), cause: cause)
+    let reports = ["swarm2": report(priority: 150, isDrained: !isOK), "swarm3": report(priority: 100)]
+    let previous = earlierHolder.map { AlertState(view(local: swarm1(holder: $0))) }
+    return AlertMessage(clusterView(swarm1(), reports: reports, history: [move]), cluster: "web", after: previous)
+      .status
+  }
+
+  @Test(
+    "An OK alert with another holder says why the address moved, without details",
+    arguments: ["proxy failed on swarm2", "swarm2 is no longer the primary"], ["", ": s3cret: x", ": \u{301}s3cret"])
+  func cause(summary: String, details: String) {
+    #expect(
+      alert(cause: summary + details)
+        == "web: OK. 10.0.10.39 is on swarm1. It moved because \(summary). Reported by swarm1.")
+  }
+
+  @Test("No other alert names a cause")
+  func noCause() {
+    let cause = "proxy failed on swarm2"
+    let alerts = [
+      alert(cause: "swarm2: s3cret"), alert(cause: cause, to: "swarm3"), alert(cause: cause, earlierHolder: "swarm1"),
+      alert(cause: cause, earlierHolder: nil), alert(cause: cause, isOK: false),
+    ]
+    for alert in alerts { #expect(!alert.contains("moved")) }
+  }
+
+  @Test(
+    "Only a delivered alert counts as the previous one, so a retry still has the cause", arguments: [nil, "refused"])
+  func previousAlert(failure: String?) {
+    var rule = AlertRule()
+    let state = AlertState(view())
+    for now in (0...20).map({ Instant(sinceBoot: .seconds($0)) }) where rule.evaluate(state, isSender: true, at: now) {
+      rule.finishDelivery(failure: failure, at: now)
+    }
+    #expect(rule.lastDelivered == (failure == nil ? state : nil))
+  }
+
   @Test("A message has no text of a problem, and its length is bounded")
   func message() {
     var local = swarm1()

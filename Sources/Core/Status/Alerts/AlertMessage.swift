@@ -1,7 +1,7 @@
 // Defines which parts of the cluster's status `alerts` compares and sends, and which node sends them.
 //
-// A message contains only the problems' headlines, which vipd writes itself. The problems' full texts could leak a
-// secret, because they can quote a program's output, Docker's errors, or the cluster file.
+// A message contains only what vipd writes itself: the problems' headlines, and the beginning of a move's cause. The
+// full texts could leak a secret, because they can quote a program's output, Docker's errors, or the cluster file.
 
 import NetworkTypes
 import ProblemTypes
@@ -18,7 +18,7 @@ public struct AlertState: Sendable, Equatable {
 
   let level: ClusterSummary.Level
   /// The holders of each virtual router, by its name.
-  private var holders: [String: [String]] = [:]
+  private(set) var holders: [String: [String]] = [:]
   private let problems: Set<ProblemIdentity>
 
   public init(_ view: ClusterView) {
@@ -47,7 +47,8 @@ public struct AlertMessage: Codable, Sendable, Hashable {
   /// The whole message on one line: `web: WARNING: web1 does not answer. 10.0.0.9 is on web2. Reported by web2.`
   public var status: String
 
-  public init(_ view: ClusterView, cluster: String) {
+  /// - Parameter previous: the state in the last alert that this node has delivered to the same receiver.
+  public init(_ view: ClusterView, cluster: String, after previous: AlertState? = nil) {
     let summary = view.summaryForAlerts
     let allHolders = summary.addresses.flatMap(\.holders).uniqued
     node = view.cluster.local.name
@@ -59,8 +60,33 @@ public struct AlertMessage: Codable, Sendable, Hashable {
     if !problems.isEmpty { verdict += ": \(Self.boundedList(problems))" }
     let places = summary.addresses.map { "\($0.title) is on \(Self.words(forHolders: $0.holders))" }
     let whereabouts = summary.isCutOff ? "It is unknown where the addresses are" : Self.boundedList(places)
-    let sentences = [verdict, whereabouts, "Reported by \(node)."].filter { !$0.isEmpty }
+    let move = level == .ok ? Self.sentenceAboutMove(in: view, since: previous) : nil
+    let sentences = [verdict, whereabouts, move ?? "", "Reported by \(node)."].filter { !$0.isEmpty }
     status = printable(sentences.joined(separator: ". "))
+  }
+
+  /// `It moved because proxy failed on web1`, about the first address that has a new holder for a known reason. The fault
+  /// may be over, so that nothing else in the message shows it.
+  private static func sentenceAboutMove(in view: ClusterView, since previous: AlertState?) -> String? {
+    let addresses = view.summary.addresses
+    for address in addresses {
+      let router = address.virtualRouter
+      guard let holder = address.holders.first, previous?.holders[router]?.contains(holder) == false else { continue }
+      let lastMove = view.history.last { $0.isMove && $0.virtualRouter == router }
+      guard let lastMove, lastMove.to == holder, let cause = withoutDetails(lastMove.cause) else { continue }
+      return "\(addresses.count == 1 ? "It" : address.title) moved because \(cause)"
+    }
+    return nil
+  }
+
+  /// A cause up to its first colon and space, after which it may quote a secret. Nil if that is only a node's name.
+  private static func withoutDetails(_ cause: String) -> String? {
+    // Scalars are compared, because a combining mark would form one character with the space.
+    let scalars = cause.unicodeScalars
+    let end = scalars.firstRange(of: ": ".unicodeScalars)?.lowerBound ?? scalars.endIndex
+    let summary = String(scalars[..<end].prefix(maxItemLength))
+    let isSingleWord = !summary.contains(" ")
+    return isSingleWord ? nil : summary
   }
 
   private static func words(forHolders holders: [String]) -> String { holders.isEmpty ? "no node" : holders.inWords }

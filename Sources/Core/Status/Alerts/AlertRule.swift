@@ -14,6 +14,8 @@ public struct AlertRule: Sendable {
 
   /// Why the last delivery has failed; nil once one has succeeded.
   public private(set) var failure: String?
+  /// The state in the last message that has reached the receiver.
+  public private(set) var lastDelivered: AlertState?
   private var duty = Duty.none
   private var throttle = AlertThrottle()
   private var lastEvaluation: Instant?
@@ -84,6 +86,7 @@ public struct AlertRule: Sendable {
     guard let begin = deliveryBeganAt.take() else { return }
     self.failure = failure
     if failure == nil {
+      lastDelivered = duty.sent
       throttle.deliverySucceeded(at: now)
     } else {
       throttle.deliveryFailed(after: now - begin)

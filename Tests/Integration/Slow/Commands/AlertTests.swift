@@ -64,6 +64,14 @@ struct AlertTests {
     }
   }
 
+  @Test("After a move, an OK message says why")
+  func cause() async throws {
+    try await Phone.with(example: "ntfy.sh") { cluster, phone in
+      try cluster.command("move", "n2", on: "n1")
+      try await phone.awaitLast("OK. 10.0.10.39 is on n2. It moved because an admin moved it to n2. Reported by n1.")
+    }
+  }
+
   @Test("A cluster file with errors is reported without its text")
   func rejectedReload() async throws {
     try await Phone.with(example: "ntfy.sh") { cluster, phone in
