@@ -53,7 +53,7 @@ struct CauseTests {
       #expect(refusal.status == .exited(1) && refusal.output.contains(hint))
       let drain = try cluster.vipctl("drain", on: "n1")
       #expect(drain.status == .exited(1) && drain.output.contains(hint))
-      #expect(drain.output.contains("wait until another node is ready, or repair it"))
+      #expect(drain.output.contains("wait for a ready node"))
     }
   }
 

@@ -336,7 +336,19 @@ private func many(_ count: Int) -> String {
 
   @Test func hintsNameTheNearestWord() {
     #expect(hints(about: clusterFile(routerKey: "intervall: 1s")) == ["did you mean 'interval'?"])
-    #expect(hints(about: clusterFile(routerKey: "advert_int: 1")) == ["use 'interval'"])
+    #expect(hints(about: clusterFile(routerKey: "auth_pass: x")) == ["use 'password'"])
+    #expect(hints(about: clusterFile(routerKey: "preemt: true")) == ["did you mean 'preempt'?"])
+    let translations = [
+      "advert_int: 1": "interval: 1s", "nopreempt: true": "preempt: false", "no_preempt: true": "preempt: false",
+      "preempt_delay: 30": "preempt: {after: 30s}",
+    ]
+    for (theirs, ours) in translations {
+      #expect(hints(about: clusterFile(routerKey: theirs)).first?.hasSuffix("write '\(ours)'") == true)
+      #expect(diagnostics(of: clusterFile(routerKey: ours)) == [])
+    }
+    #expect(
+      hints(about: clusterFile(trackers: "trackers: {docker: {script: /check s3cret}}"))
+        == ["write 'script: [/path/to/program, argument]', or add 'shell: true'"])
     #expect(hints(about: clusterFile(routerKey: "minimum-ttl: 255")) == ["did you mean 'minimum_ttl'?"])
     #expect(hints(about: clusterFile(routerKey: "Preempt: true")) == ["did you mean 'preempt'?"])
     #expect(hints(about: clusterFile(routerKey: "preempt: yes")) == ["did you mean 'true'?"])

@@ -88,6 +88,12 @@ struct ClusterShapeTests {
     #expect(findings.contains("a check of every gateway of its sync group"))
   }
 
+  @Test("The advice to reject packets has a condition", arguments: ["no_accept", "strict_mode on"])
+  func acceptance(keyword: String) throws {
+    #expect(
+      try convert(instance("eth0", "10.0.1.9/24", keyword)).findings.contains("if you relied on that, use a firewall"))
+  }
+
   @Test("convert does not guess from a script's name that it asks for a primary")
   func noGuessAtPrimary() throws {
     #expect(try !convert(tracking("/etc/is_master.sh")).findings.contains("primary: true"))

@@ -39,13 +39,14 @@ struct CommandChecksTests {
   }
 
   @Test(
-    "A refusal names --force only if another node would take the addresses, and then with its condition and its risk",
-    arguments: [(failedCheck, true), (drain, true), (forcedDrain, false), (.stop, false)] as [(NodeEvent, Bool)])
-  func forceAdvice(after event: NodeEvent, takesOver: Bool) throws {
+    "A refusal names --force only if a node that is not drained would take over, and then with its condition and its risk",
+    arguments: [(failedCheck, true, true), (drain, true, false), (forcedDrain, false, false), (.stop, false, false)]
+      as [(NodeEvent, Bool, Bool)])
+  func forceAdvice(after event: NodeEvent, takesOver: Bool, isOffered: Bool) throws {
     var harness = Self.pair.after(event, on: 1)
     let advice = try harness.checks(on: 0).drainAdvice
-    #expect(advice.contains("--force") == takesOver)
-    #expect(advice.contains(/if a client gets answers directly from n2, .*clients may get no answer/) == takesOver)
+    #expect(advice.contains("--force") == isOffered)
+    #expect(advice.contains("only if n2 answers a client directly; otherwise, clients may get no answer") == isOffered)
     harness.tell(0, Self.forcedDrain)
     harness.run(for: .seconds(2))
     #expect(try harness.checks(on: 1).isHolder("n2", of: vrid(12)) == takesOver)

@@ -87,8 +87,13 @@ struct Mapping<Target: Sendable>: Sendable {
 
   /// The hint for an unknown key, which may be misspelled, or one of keepalived's.
   private func hint(for word: String, nearest: String?) -> String {
-    if let nearest { return "did you mean '\(nearest)'?" }
     let names = keys.map(\.name)
+    let translatable = translations.filter { names.contains($0.key) }
+    let meant = NearestWord.to(word, among: names + translatable.map(\.keyword))
+    if let translation = translatable.first(where: { $0.keyword == meant }) {
+      return "for keepalived's '\(translation.line)', write '\(translation.key): \(translation.value)'"
+    }
+    if let nearest { return "did you mean '\(nearest)'?" }
     if let ours = keywordHints[word.lowercased()], names.contains(ours) { return "use '\(ours)'" }
     return "the keys here are \(names.sorted().joined(separator: ", "))"
   }
@@ -102,9 +107,15 @@ struct Mapping<Target: Sendable>: Sendable {
   func inline(_ target: Target) -> String { "{\(lines(for: target).joined(separator: ", "))}" }
 }
 
+/// keepalived's words whose counterpart needs another value, each with an example in both forms.
+private let translations = [
+  (keyword: "advert_int", line: "advert_int 1", key: "interval", value: "1s"),
+  (keyword: "nopreempt", line: "nopreempt", key: "preempt", value: "false"),
+  (keyword: "preempt_delay", line: "preempt_delay 30", key: "preempt", value: "{after: 30s}"),
+]
+
 /// keepalived's words and other first guesses, with the keys of the cluster file.
 private let keywordHints = [
-  "advert_int": "interval",
   "auth_pass": "password",
   "command": "script",
   "dev": "interface",
@@ -112,8 +123,6 @@ private let keywordHints = [
   "id": "vrid",
   "ip": "address",
   "name": "cluster",
-  "nopreempt": "preempt",
-  "preempt_delay": "preempt",
   "priorities": "priority",
   "router_id": "name",
   "track_process": "track",

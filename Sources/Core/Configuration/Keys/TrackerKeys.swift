@@ -215,7 +215,9 @@ extension ClusterConfiguration.Tracker {
     switch script.content {
     case .sequence where usesShell: throw script.mismatch("a string with 'shell: true'", hint: "or leave 'shell' out")
     case .scalar where !usesShell:
-      throw script.mismatch("a list of a program and its arguments", hint: "or add 'shell: true'")
+      throw script.mismatch(
+        "a list of a program and its arguments",
+        hint: "write 'script: [/path/to/program, argument]', or add 'shell: true'")
     default: return
     }
   }

@@ -68,16 +68,19 @@ public struct CommandChecks {
     return obstacles.isEmpty ? nil : obstacles.joined(separator: "; ")
   }
 
-  /// What to do about a ``drainObstacle``. It names a forced drain only if every address would then have a holder.
+  /// What to do about a ``drainObstacle``. It names a forced drain only if every address would then have a holder
+  /// that is no last resort: a drained node may answer now, and reboot in a moment.
   public var drainAdvice: String {
-    let advice = "wait until another node is ready, or repair it (`vipctl status` says what is wrong)"
+    let advice = "wait for a ready node (see `vipctl status`)"
     var successors: [String] = []
     for router in node.routers where router.isActive && drainObstacle(in: router) != nil {
       guard case .member(let address) = router.election.chooseSuccessor(for: .absent, at: now) else { return advice }
+      if router.members.states.current(address, at: now)?.report.fitness.isLastResort == true { return advice }
       successors.append(router.name(of: address))
     }
-    return "\(advice); if a client gets answers directly from \(successors.uniqued.inWords), "
-      + "you can run `vipctl drain --force`; without that test, clients may get no answer there"
+    let verb = successors.uniqued.count == 1 ? "answers" : "answer"
+    return "\(advice); run `vipctl drain --force` only if \(successors.uniqued.inWords) \(verb) a client directly; "
+      + "otherwise, clients may get no answer"
   }
 
   private func drainObstacle(in router: RouterController) -> String? {

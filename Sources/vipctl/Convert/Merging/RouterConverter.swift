@@ -39,7 +39,7 @@ struct RouterConverter {
   private func warnOfStrictMode() {
     for member in router.members where member.isStrict {
       log.warning(
-        "keepalived may drop packets to the virtual addresses, but vipd always accepts them (use a firewall to reject them)",
+        "keepalived may drop packets to the virtual addresses, but vipd always accepts them (if you relied on that, use a firewall to reject them)",
         about: member.instance.isStrict == nil ? "vrrp_strict" : "strict_mode", at: member.instance.place)
     }
   }

@@ -59,7 +59,8 @@ enum KeepalivedKeywords {
       "net_namespace vrf"
     ),
     (
-      .warning, "vipd always accepts packets to the virtual addresses (use a firewall to reject them)",
+      .warning,
+      "keepalived drops packets to the virtual addresses, but vipd always accepts them (if you relied on that, use a firewall to reject them)",
       "no_accept"
     ),
     (
