@@ -2,6 +2,16 @@
 
 /// The conversion's access to this host's scripts and users. The default reads nothing.
 public struct ScriptInspector: Sendable {
+  /// A command in a keepalived.conf.
+  public struct Script: Sendable {
+    public let command: [String]
+    /// The user, as the cluster file has it.
+    public let user: String?
+    /// The path of the keepalived.conf.
+    public let file: String
+    public let isTracker: Bool
+  }
+
   /// What was found out about one command.
   public struct Result: Sendable {
     /// Why vipd would not run the script, and what must be changed in it.
@@ -17,14 +27,12 @@ public struct ScriptInspector: Sendable {
 
   /// Whether the user keepalived_script exists.
   var hasDefaultUser: Bool
-  var inspect: @Sendable (_ command: [String], _ user: String?, _ file: String) -> Result
+  var inspect: @Sendable (Script) -> Result
 
-  /// - Parameter inspect: gets a command, its user as in the cluster file, and the path of the keepalived.conf that has
-  ///   it.
   public init(
     hasDefaultUser: Bool = false,
-    inspect: @escaping @Sendable ([String], String?, String) -> Result = { command, _, _ in
-      Result(texts: [command.joined(separator: " ")])
+    inspect: @escaping @Sendable (Script) -> Result = { script in
+      Result(texts: [script.command.joined(separator: " ")])
     }
   ) {
     self.hasDefaultUser = hasDefaultUser

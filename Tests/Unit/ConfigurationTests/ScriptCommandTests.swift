@@ -68,7 +68,8 @@ struct ScriptCommandTests {
       "/etc/init.d/keepalived stop", "killall -9 keepalived", "pkill keepalived;", "kill $(cat /run/keepalived.pid)",
     ])
   func stopsKeepalived(_ line: String) {
-    #expect(ScriptText("#!/bin/sh\n\(line)\n").dependenceOnKeepalived?.contains("exit 1") == true)
+    #expect(ScriptText("#!/bin/sh\n\(line)\n").dependenceOnKeepalived(isTracker: true)?.contains("exit 1") == true)
+    #expect(ScriptText(line).dependenceOnKeepalived(isTracker: false)?.contains("use a tracker") == true)
   }
 
   @Test(arguments: [
@@ -76,7 +77,9 @@ struct ScriptCommandTests {
     "killall -0 haproxy; logger keepalived",
     "service nginx start 2>/etc/keepalived/log", "pidof -x /etc/keepalived/other.sh",
   ])
-  func onlyMentionsKeepalived(_ line: String) { #expect(ScriptText(line).dependenceOnKeepalived == nil) }
+  func onlyMentionsKeepalived(_ line: String) {
+    #expect(ScriptText(line).dependenceOnKeepalived(isTracker: true) == nil)
+  }
 
   @Test(
     "`check` says why a tracker cannot work",

@@ -6,8 +6,10 @@ import TextOutput
 /// The caller examines the host. This type chooses the scripts, and finds their places in the file.
 public struct ProgramChecks {
   /// What is wrong with one script.
-  public enum Finding {
+  public enum Finding: Sendable {
     case cannotWork(cause: String, advice: String?)
+    case mayNotWork(cause: String)
+    case notExamined(cause: String)
     /// The value says what to change.
     case dependsOnKeepalived(String)
   }
@@ -27,15 +29,19 @@ public struct ProgramChecks {
     for script in cluster.scripts(on: node.name) {
       let title = script.origin.title
       let position = script.origin.command(in: root)?.position
+      let risk =
+        script.isTracker
+        ? ["a reload accepts this file, and the check may then move the address, or miss a failure"] : []
       for finding in examine(script) {
         switch finding {
         case .cannotWork(let cause, let advice):
-          let risk =
-            script.isTracker
-            ? ["a reload accepts this file, and the check may then move the address, or miss a failure"] : []
           diagnostics.warn(
             "\(title) cannot work on this host (\(node.name)): \(printable(cause))", at: position, details: risk,
             hint: advice)
+        case .mayNotWork(let cause):
+          diagnostics.warn(
+            "\(title) may not work on this host (\(node.name)): \(printable(cause))", at: position, details: risk)
+        case .notExamined(let cause): diagnostics.warn("\(title) was not examined: \(cause)", at: position)
         case .dependsOnKeepalived(let change):
           diagnostics.warn("\(title) was written for keepalived: \(change)", at: position)
         }

@@ -1,13 +1,19 @@
 // Finds lines in a script that control keepalived or look for it. They stop working once vipd has replaced keepalived.
 
-/// The lines of a script, without indentation and comment lines.
+/// The lines of a script that concern keepalived, without indentation.
 public struct ScriptText: Sendable {
-  private let lines: [Substring]
+  private let linesAboutKeepalived: [Substring]
 
   /// - Parameter text: a script's file, or a command line.
   public init(_ text: String) {
-    let unindented = text.split(separator: "\n").map { line in line.drop(while: \.isWhitespace) }
-    lines = unindented.filter { !$0.hasPrefix("#") }
+    // The text may be a large log that the command mentions, for which the regular expressions are too slow.
+    let candidates = text.split(separator: "\n").filter { $0.contains("keepalived") }
+    let commands = candidates.map { line in line.drop(while: \.isWhitespace) }.filter { !$0.hasPrefix("#") }
+    // Matches commands such as `systemctl stop keepalived` and `pidof keepalived`.
+    let action =
+      #/(systemctl|service|init\.d|killall|pkill|kill|pidof|pgrep)\b[^;&|>"']*\bkeepalived(\.service|\.pid)?(\s|$|[;&|)`"'])/#
+    let leadingEcho = #/^echo("[^"]*"|'[^']*'|[^;&|"'])*/#
+    linesAboutKeepalived = commands.filter { $0.replacing(leadingEcho, with: "").contains(action) }
   }
 
   /// The first line that stops keepalived, in quotes; nil if there is none. `killall -0` only looks for it.
@@ -18,9 +24,15 @@ public struct ScriptText: Sendable {
   }
 
   /// What to change if the script controls keepalived or looks for it; nil if it does not.
-  public var dependenceOnKeepalived: String? {
+  ///
+  /// - Parameter isTracker: false for a hook or an alert, whose exit status moves nothing.
+  public func dependenceOnKeepalived(isTracker: Bool) -> String? {
     if let line = lineThatStopsKeepalived {
-      return "\(line) no longer moves the address (replace it with `exit 1`, and end the script with `exit 0`)"
+      let remedy =
+        isTracker
+        ? "replace it with `exit 1`, and end the script with `exit 0`"
+        : "remove it, and use a tracker to detect the failure"
+      return "\(line) no longer moves the address (\(remedy))"
     }
     return linesAboutKeepalived.first.map {
       "\(Self.shown($0)) concerns a keepalived that will no longer run (remove that)"
@@ -28,12 +40,4 @@ public struct ScriptText: Sendable {
   }
 
   private static func shown(_ line: Substring) -> String { String(line.prefix(80)).quoted }
-
-  private var linesAboutKeepalived: [Substring] {
-    // Matches commands such as `systemctl stop keepalived` and `pidof keepalived`.
-    let action =
-      #/(systemctl|service|init\.d|killall|pkill|kill|pidof|pgrep)\b[^;&|>"']*\bkeepalived(\.service|\.pid)?(\s|$|[;&|)`"'])/#
-    let leadingEcho = #/^echo("[^"]*"|'[^']*'|[^;&|"'])*/#
-    return lines.filter { $0.replacing(leadingEcho, with: "").contains(action) }
-  }
 }

@@ -24,15 +24,23 @@ public struct ScriptValidation: Sendable {
   /// Why the script cannot work on this host; nil if nothing is known against it.
   public var problem: String? {
     let account = account
-    if let problem = refusal(for: account) ?? hiddenFile ?? startProblem(for: account) { return problem }
+    if let problem = refusal(for: account) ?? hiddenProgram ?? startProblem(for: account) { return problem }
     guard let program = ScriptCommand(command).programOfShellLine else { return nil }
     return Self.startProblem(of: program, for: account, isStartedByShell: true)
+  }
+
+  /// A message about the first argument that the sandbox hides; nil if it hides none. The script may work anyway, for
+  /// example if it only creates that file.
+  public var hiddenArgument: String? {
+    guard user == nil else { return nil }
+    return ScriptCommand(command).inputPaths.lazy.compactMap(sandboxProblem).first
   }
 
   /// The remedy for a ``problem`` that root would not have; nil for other problems.
   public var privilegeAdvice: String? {
     // The message about a hidden file has its own remedy, and vipd-root would refuse a temporary file.
-    guard user == nil, hiddenFile == nil, ScriptCommand(command).temporaryArgument == nil else { return nil }
+    guard user == nil, hiddenProgram == nil, hiddenArgument == nil, ScriptCommand(command).temporaryArgument == nil
+    else { return nil }
     guard ScriptValidation(command, user: "root").problem == nil else { return nil }
     return "let the user \(Self.defaultUser) read and execute the script, or give it `user` or `root: true`"
   }
@@ -45,8 +53,9 @@ public struct ScriptValidation: Sendable {
   /// What to change in a script that was written for keepalived; nil if nothing.
   ///
   /// - Parameter locate: finds the copy of a file that belongs to another host.
-  public func dependenceOnKeepalived(locate: (String) -> String = \.self) -> String? {
-    texts(locate: locate).lazy.compactMap { text in ScriptText(text).dependenceOnKeepalived }.first
+  public func dependenceOnKeepalived(isTracker: Bool, locate: (String) -> String = \.self) -> String? {
+    texts(locate: locate).lazy.compactMap { text in ScriptText(text).dependenceOnKeepalived(isTracker: isTracker) }
+      .first
   }
 
   /// The command line, and the text files that it mentions.
@@ -64,13 +73,12 @@ public struct ScriptValidation: Sendable {
     return Account(named: Self.defaultUser)?.inHelper
   }
 
-  /// A message about the first file that the sandbox hides from the script; nil if it hides none.
-  private var hiddenFile: String? {
+  /// A message about the program or its interpreter, if the sandbox hides it; otherwise nil.
+  private var hiddenProgram: String? {
     guard user == nil else { return nil }
     let program = ScriptCommand(command).programOfShellLine ?? command[0]
     let executables = [program, Self.resolvingLinks(in: program)] + interpreterLine(of: program).prefix(1)
-    let paths = executables + ScriptCommand(command).inputPaths
-    return paths.lazy.compactMap(sandboxProblem).first
+    return executables.lazy.compactMap(sandboxProblem).first
   }
 
   private static func resolvingLinks(in path: String) -> String {

@@ -43,8 +43,13 @@ struct CheckCommand: AsyncParsableCommand {
     let interfaces = HostInterface.all()
     let hostAddresses = Set(interfaces.flatMap(\.addresses).map(\.ip))
     let paths = files.isEmpty ? [ClusterFile.standardPath] : files
+    let budget = ExaminationBudget()
     for (index, file) in paths.enumerated() {
-      let programs = ProgramChecks(hostAddresses: hostAddresses) { script in Self.examine(script, in: file) }
+      let programs = ProgramChecks(hostAddresses: hostAddresses) { script in
+        budget.run(on: script.command) { Self.examine(script, in: file) } ?? [
+          .notExamined(cause: ExaminationBudget.causeOfSkip)
+        ]
+      }
       do throws(UnreadableFile) {
         let outcome = try ClusterFile.load(path: file, localOnly: interfaces.localOnlyAddresses, programs: programs)
         let report = CheckReport(outcome)
@@ -68,8 +73,12 @@ struct CheckCommand: AsyncParsableCommand {
     var findings: [ProgramChecks.Finding] = []
     if let cause = validation.problem ?? fileProblem {
       findings.append(.cannotWork(cause: cause, advice: validation.privilegeAdvice))
+    } else if let cause = validation.hiddenArgument {
+      findings.append(.mayNotWork(cause: cause))
     }
-    if let change = validation.dependenceOnKeepalived() { findings.append(.dependsOnKeepalived(change)) }
+    if let change = validation.dependenceOnKeepalived(isTracker: script.isTracker) {
+      findings.append(.dependsOnKeepalived(change))
+    }
     return findings
   }
 

@@ -13,19 +13,23 @@ enum ConversionFiles {
 
   /// Inspects scripts that are at their path on this host, or of which a copy is beside the keepalived.conf.
   static var inspector: ScriptInspector {
-    ScriptInspector(hasDefaultUser: Account(named: "keepalived_script") != nil) { command, user, file in
-      inspect(command, user: user, namedIn: file)
+    let budget = ExaminationBudget()
+    return ScriptInspector(hasDefaultUser: Account(named: "keepalived_script") != nil) { script in
+      if let result = budget.run(on: script.command, { inspect(script) }) { return result }
+      let warning = "\(script.command[0]) was not examined: \(ExaminationBudget.causeOfSkip)"
+      return ScriptInspector.Result(warnings: [warning], texts: [script.command.joined(separator: " ")])
     }
   }
 
-  private static func inspect(_ command: [String], user: String?, namedIn file: String) -> ScriptInspector.Result {
-    func locate(_ path: String) -> String { localPath(of: path, namedIn: file) }
+  private static func inspect(_ script: ScriptInspector.Script) -> ScriptInspector.Result {
+    func locate(_ path: String) -> String { localPath(of: path, namedIn: script.file) }
+    let command = script.command
     let program = command[0]
-    let validation = ScriptValidation(command, user: user)
+    let validation = ScriptValidation(command, user: script.user)
     let paths = ScriptCommand(command).mentionedPaths
     // This host's users and permissions count only if the scripts are installed here. The first of `texts()` is the
     // command line, so a second text means that a script was found.
-    let isOnThisHost = paths.allSatisfy(fileExists) && validation.texts().count > 1 && !isUnknownUser(user)
+    let isOnThisHost = paths.allSatisfy(fileExists) && validation.texts().count > 1 && !isUnknownUser(script.user)
     var problem: String?
     if isOnThisHost {
       problem = validation.problem
@@ -35,7 +39,7 @@ enum ConversionFiles {
 
     var warnings: [String] = []
     if let problem { warnings.append("vipd would not run it: \(problem)") }
-    if let dependence = validation.dependenceOnKeepalived(locate: locate) {
+    if let dependence = validation.dependenceOnKeepalived(isTracker: script.isTracker, locate: locate) {
       warnings.append("\(paths.last ?? program): \(dependence)")
     }
     return ScriptInspector.Result(warnings: warnings, texts: validation.texts(locate: locate))

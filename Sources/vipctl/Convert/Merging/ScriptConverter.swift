@@ -45,7 +45,9 @@ struct ScriptConverter {
     program.user = user(named: hook.user ?? host.settings.scriptUser, at: hook.place)
     if let role = hook.role { program.roles = [role] }
     warnOfTemporaryArgument(in: command, at: hook.place)
-    for warning in inspector.inspect(command, program.user, hook.place.file).warnings {
+    let inspection = inspector.inspect(
+      .init(command: command, user: program.user, file: hook.place.file, isTracker: false))
+    for warning in inspection.warnings {
       log.warning(warning, at: hook.place)
     }
     return program
@@ -74,7 +76,7 @@ struct ScriptConverter {
     let command = Self.absolute(words)
     let user = user(named: userName, at: script.place)
     warnOfTemporaryArgument(in: command, at: script.place)
-    let inspection = inspector.inspect(command, user, script.place.file)
+    let inspection = inspector.inspect(.init(command: command, user: user, file: script.place.file, isTracker: true))
     let texts = inspection.texts
     if texts.contains(where: Self.startsBackgroundJob) {
       log.warning("the background jobs of a check die when it exits (use setsid)", about: script.name, at: script.place)
@@ -103,7 +105,9 @@ struct ScriptConverter {
   ]
 
   /// Whether a script has a single `&` at the end of a command, as opposed to `&&`, `>&`, or `|&`.
-  private static func startsBackgroundJob(_ text: String) -> Bool { text.contains(#/[^&>|]&(\s|\)|$)/#) }
+  private static func startsBackgroundJob(_ text: String) -> Bool {
+    text.split(separator: "\n").contains { line in line.contains("&") && line.contains(#/[^&>|]&(\s|\)|$)/#) }
+  }
 
   // MARK: Commands and users
 

@@ -13,11 +13,13 @@ struct CheckFindings {
 
   /// A finding for each check that fails or cannot run.
   ///
-  /// - Parameter known: the findings so far. A script is not run if they say that vipd refuses it, or that it may stop
-  ///   keepalived.
+  /// - Parameter known: the findings so far. A script is not run if they say that vipd refuses it, that it may stop
+  ///   keepalived, or that it was not examined.
   func findings(after known: [Problem]) async -> [Problem] {
     guard context.status == nil else { return [] }
-    let excluded = known.filter { [.tracker, .keepalived].contains($0.kind) && $0.severity != .note }.map(\.subject)
+    let rejected = known.filter { [.tracker, .keepalived].contains($0.kind) && $0.severity != .note }
+    let skipped = known.filter { $0.kind == .notChecked }
+    let excluded = (rejected + skipped).map(\.subject)
     var findings: [Problem] = []
     for tracker in context.trackers where !excluded.contains(tracker.name.rawValue) {
       if let finding = await runCheck(of: tracker) { findings.append(finding) }
@@ -49,8 +51,11 @@ struct CheckFindings {
     if needsRoot, geteuid() != 0 { return "that needs root" }
     guard case .script(let script) = check.kind, check.user == nil else { return nil }
     let user = ScriptValidation.defaultUser
-    let refusal = ScriptValidation(script.command, user: user).refusal(for: Account(named: user))
-    return refusal == nil ? nil : "other users could change its files, and the doctor has no sandbox"
+    let isTrusted = context.budget.run(on: script.command) {
+      ScriptValidation(script.command, user: user).refusal(for: Account(named: user)) == nil
+    }
+    guard let isTrusted else { return ExaminationBudget.causeOfSkip }
+    return isTrusted ? nil : "other users could change its files, and the doctor has no sandbox"
   }
 }
 

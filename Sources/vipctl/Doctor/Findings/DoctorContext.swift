@@ -1,6 +1,7 @@
 // The input of all checks: the cluster file, this host's node and interfaces, and the status of the running vipd.
 
 import Configuration
+import HealthChecks
 import LinuxNetwork
 import NetworkTypes
 import RouterTypes
@@ -30,6 +31,8 @@ public struct DoctorContext: Sendable {
   public var interfaces: [HostInterface]
   /// The status of vipd on this host. Nil if vipd does not run.
   public var status: NodeStatus?
+  /// The time that all examinations of scripts share.
+  let budget = ExaminationBudget()
 
   public init(
     configuration: ClusterConfiguration, file: File, node: ClusterConfiguration.NodeEntry,

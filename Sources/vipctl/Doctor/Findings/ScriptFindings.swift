@@ -12,28 +12,42 @@ struct ScriptFindings {
 
   var findings: [Problem] {
     let findings = context.configuration.scripts(on: context.node.name).flatMap { script in
-      [failure(of: script), dependenceOnKeepalived(in: script), gainedPrivileges(of: script)].compactMap(\.self)
+      context.budget.run(on: script.command) { examine(script) } ?? [note(onSkipped: script)]
     }
     return findings.uniqued
   }
 
-  /// An error if the script cannot work.
+  private func examine(_ script: Script) -> [Problem] {
+    [failure(of: script), dependenceOnKeepalived(in: script), gainedPrivileges(of: script)].compactMap(\.self)
+  }
+
+  private func note(onSkipped script: Script) -> Problem {
+    Problem(
+      .notChecked, .note, script.isTracker ? script.subject : "a script of \(script.subject)",
+      seen: "\(script.command[0]) was neither examined nor run: \(ExaminationBudget.causeOfSkip)",
+      why: "it may hang in vipd too", fix: [])
+  }
+
+  /// An error if the script cannot work, and a warning if it may not.
   private func failure(of script: Script) -> Problem? {
     let validation = ScriptValidation(script.command, user: script.user)
     let fileProblem = validation.problem(withClusterFile: context.file.path)
-    guard let problem = validation.problem ?? fileProblem else { return nil }
+    let certainProblem = validation.problem ?? fileProblem
+    guard let problem = certainProblem ?? validation.hiddenArgument else { return nil }
     let program = ScriptCommand(script.command).programOfShellLine ?? script.command[0]
     let path = problem == fileProblem ? context.file.path : program
     return Problem(
-      script.isTracker ? .tracker : .failedHook, .error, script.subject, seen: problem,
+      script.isTracker ? .tracker : .failedHook, certainProblem == nil ? .warning : .error, script.subject,
+      seen: problem,
       why: script.isTracker
         ? "the check may take the address from a working node, or leave it on a broken one"
-        : "this program cannot do its work",
+        : "this program \(certainProblem == nil ? "may not" : "cannot") do its work",
       advice: validation.privilegeAdvice, fix: ["namei -l \(path.shellWord)"])
   }
 
   private func dependenceOnKeepalived(in script: Script) -> Problem? {
-    guard let change = ScriptValidation(script.command, user: script.user).dependenceOnKeepalived() else { return nil }
+    let validation = ScriptValidation(script.command, user: script.user)
+    guard let change = validation.dependenceOnKeepalived(isTracker: script.isTracker) else { return nil }
     let files = ScriptCommand(script.command).mentionedPaths
     return Problem(
       .keepalived, .warning, script.subject, seen: "the script was written for keepalived: \(change)",
