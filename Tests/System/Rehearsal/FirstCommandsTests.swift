@@ -79,6 +79,19 @@ struct FirstCommandsTests {
     #expect(result.output.contains("with Debian 12, Ubuntu 22.04, and later releases"), "\(result)")
   }
 
+  @Test("A Swift without its license compiles nothing: Docker builds the package, or both remedies are named")
+  func missingLicense() async throws {
+    let tools = "for p in bash cat dirname id sed uname; do ln -s $(command -v $p) /run/bin; done; "
+    let debian = stub("swift", "echo Swift version 6.2") + stub("apt-get", "exit 1")
+    let refusal = try await run(debian + tools + "PATH=/run/bin Packaging/build")
+    #expect(refusal.status == .exited(1), "\(refusal)")
+    #expect(refusal.output.contains(/(?s)LICENSE.txt.*swift.org.*apt-get install docker.io/), "\(refusal)")
+
+    let docker = stub("docker", "cd /run/bin; echo package | tee vipd-1.debug >vipd_1.deb; tar -c vipd*")
+    let result = try await run(debian + docker + "cd /run; /run/clone/Packaging/build")
+    #expect(result.status.isSuccess && result.output.contains("/run/vipd_1.deb"), "\(result)")
+  }
+
   @Test("A Docker without BuildKit is reported with the package that it needs")
   func missingBuildx() async throws {
     let result = try await run(stub("docker", "exit 1") + "cd /run; /run/clone/Packaging/build --docker")
