@@ -87,7 +87,7 @@ enum Job: Codable, Sendable {
 }
 
 extension Job.Result {
-  /// Chooses only cases that vipd 0.9 knows. During an upgrade, vipd and its helpers may differ in version.
+  /// Chooses the same cases as vipd 0.10. During an upgrade, vipd and its helpers may differ in version.
   init(_ progress: HookProgress) {
     switch (progress.isRunning, progress.failure, progress.warning) {
     case (false, nil, nil): self = .followed

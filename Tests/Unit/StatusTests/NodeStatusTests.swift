@@ -64,11 +64,11 @@ import TextOutput
     #expect(nullKeys(of: lists.peers[0]) == ["interval_seconds", "last_heard_seconds"])
   }
 
-  @Test("A tracker in a node's report has the key never_passed, which only vipctl 0.9 requires")
-  func writesNeverPassed() throws {
-    let text = try JSON.line(ReportStatus.Tracker(name: "proxy", isUp: true, detail: nil))
-    #expect(text == #"{"name":"proxy","never_passed":false,"up":true}"#)
-    #expect(try JSON.decode(ReportStatus.Tracker.self, from: #"{"name":"proxy","up":true}"#.utf8).isUp)
+  @Test("A tracker in a node's report lacks the key that only vipd 0.10 still sends")
+  func trackerKeys() throws {
+    let tracker = try JSON.decode(
+      ReportStatus.Tracker.self, from: #"{"name":"proxy","never_passed":false,"up":true}"#.utf8)
+    #expect(try JSON.line(tracker) == #"{"name":"proxy","up":true}"#)
   }
 
   @Test func readsWhatItWrites() throws {

@@ -51,7 +51,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
 
 /// Hashes the lines of a definition, without the quotes around arguments that look like numbers or Booleans.
 ///
-/// The hashed text must stay as it is in vipd 0.9. During an upgrade or a downgrade, the running vipd may start a
+/// The hashed text must stay as it is in vipd 0.10. During an upgrade or a downgrade, the running vipd may start a
 /// helper of the other version, which finds the definition of its job by this digest.
 private func helperDigest(of lines: [String]) -> String {
   let text = lines.joined(separator: "\n").replacing(#/, "(?<word>[\w.-]+)"(?=[,\]])/#) { match in

@@ -96,13 +96,10 @@ public struct ReportStatus: Codable, Sendable, Hashable {
     public let name: String
     public let isUp: Bool
     public let detail: String?
-    /// Always sent as false, because vipctl 0.9 cannot read a status without this key. A later vipd may omit it.
-    var hasNeverPassed: Bool? = false
 
     enum CodingKeys: String, CodingKey {
       case name, detail
       case isUp = "up"
-      case hasNeverPassed = "never_passed"
     }
   }
 }
