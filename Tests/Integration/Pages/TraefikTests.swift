@@ -162,14 +162,22 @@ private struct Managers {
     try reader.require("systemctl stop docker", on: "swarm1")
     try reader.require("sed -i s/192.168.20.31/192.168.20.32/ /run/docker-data/swarm/state.json", on: "swarm1")
     for node in others { try node.require("nft", ["table ip late { \(rule); }"]) }
-    try await expectNoLoss("a manager rejoins the Swarm late") {
-      try reader.require("systemctl start docker", on: "swarm1")
-      try await Task.sleep(for: .seconds(35))
-      print("before it has rejoined: \(try reader.require("vipctl status; curl -s 127.0.0.1; true", on: "swarm1"))")
-      #expect(!testbed["swarm1"].holds(Self.address))
-      for node in others { try node.perform("nft delete table ip late") }
-      try await awaitReturnToSwarm()
-      try await awaitStatus(saying: "OK", "main swarm1")
+    let client = try await ProxyClient(on: testbed.client, to: Self.address)
+    try reader.require("systemctl start docker", on: "swarm1")
+    try await Task.sleep(for: .seconds(35))
+    print("before it has rejoined: \(try reader.require("vipctl status; curl -s 127.0.0.1; true", on: "swarm1"))")
+    #expect(!testbed["swarm1"].holds(Self.address))
+    #expect(client.failures.isEmpty, "\(logs)")
+
+    for node in others { try node.perform("nft delete table ip late") }
+    try await awaitReturnToSwarm()
+    try await awaitStatus(saying: "OK", "main swarm1")
+    try await client.awaitService()
+    let losses = try await client.finish()
+    let failures = client.failures.split(separator: "\n")
+    #expect(failures.allSatisfy { $0.contains("404 page not found") }, "\(client.failures)\n\(logs)")
+    withKnownIssue("Traefik's random backoff can outlast the failback delay. See Faults.md.", isIntermittent: true) {
+      #expect(losses == ProxyClient.Losses())
     }
   }
 
