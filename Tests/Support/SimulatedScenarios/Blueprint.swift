@@ -29,7 +29,7 @@ public struct Blueprint: Equatable, Sendable {
     var trackers: [TrackerWeight] = []
     /// What a demotion costs; nil without `failover: true`.
     var demotionStep: Int?
-    /// The interface that has the addresses. Default: the one that VRRP uses.
+    /// The interface that has the addresses. Default: the one in each address's network, or else the one that VRRP uses.
     var addressInterface: String?
     /// Only for version 2.
     var password: SimplePassword?
@@ -65,7 +65,7 @@ public struct Blueprint: Equatable, Sendable {
     let me = index.map { nodes[$0] }
     let families = IPFamily.allCases.compactMap { family -> FamilyConfiguration? in
       let addresses = router.addresses.filter { $0.family == family }.map {
-        VirtualAddress($0, interface: router.addressInterface)
+        VirtualAddress($0, interface: router.addressInterface ?? me?.otherNetwork(of: $0))
       }
       guard !addresses.isEmpty, let local = me?.address(family) else { return nil }
       let peers = router.candidates.filter { $0.node != candidate.node }.compactMap { other in
@@ -93,6 +93,11 @@ public struct Blueprint: Equatable, Sendable {
 
 extension Blueprint.NodePlan {
   func address(_ family: IPFamily) -> IPAddress? { addresses.first { $0.family == family } }
+
+  /// The interface, other than VRRP's, on which this node is in the network of a virtual address.
+  fileprivate func otherNetwork(of virtual: InterfaceAddress) -> String? {
+    homes.first { virtual.network(contains: $0.address) }?.network
+  }
 }
 
 extension Blueprint.RouterPlan {

@@ -5,7 +5,7 @@ import VRRP
 
 /// Checks that a running node has all addresses of a virtual router while it is Active, and none otherwise, and that it
 /// announces addresses only after installing them. If vipd is frozen, was killed, or has stopped without a successor,
-/// the addresses may stay until their lease expires.
+/// the addresses may stay until their lease expires. A holder omits the addresses of a second network that has no link.
 struct AddressChecker: Checker {
   /// One for each comparison of a node's addresses with its role.
   private(set) var verdicts = 0
@@ -53,7 +53,8 @@ struct AddressChecker: Checker {
         var installed = node.installed[vrid] ?? []
         let isActive = node.active[vrid] != nil
         let configuration = node.configuration(of: vrid) ?? node.removed.first { $0.vrid == vrid }
-        let due = isActive ? Set(configuration?.addresses ?? []) : []
+        let linked = configuration?.addresses.filter { $0.interface == nil || model.hasLink(node, on: $0.interface) }
+        let due = isActive ? Set(linked ?? []) : []
         if isActive && !node.isRunning && !node.isStopping {
           violations.append("\(node.name) is not running, but is Active for VRID \(vrid)")
         }
