@@ -103,6 +103,12 @@ public struct InterfaceBinding: Sendable {
     }
   }
 
+  /// Whether an interface carries addresses of this virtual router, but not its advertisements.
+  func hasAddressesWithoutVRRP(on interfaceIndex: Int) -> Bool {
+    let carriesVRRP = placement?.vrrpInterfaces.values.contains { $0.index == interfaceIndex } == true
+    return !carriesVRRP && places.contains { $0.interfaceIndex == interfaceIndex }
+  }
+
   /// The addresses for which a Backup probes, one on each interface. Link-local ones are used only if there are no
   /// others, because other clusters may have the same link-local address.
   func probeTargets(for configuration: VirtualRouterConfiguration) -> [WatchedAddress] {

@@ -21,6 +21,10 @@ struct NetworkWatch: Sendable {
   /// the kernel's counters.
   private var contacts: Set<Int> = []
   private var counters: [Int: UInt64] = [:]
+  /// The interfaces that can carry virtual addresses now. Unlike ``served``, this never includes one without link.
+  private var usable: Set<Int> = []
+  /// The interfaces on which vipd has received no packet since they became usable, so their switch ports may block.
+  private var unconfirmedPorts: Set<Int> = []
 
   /// How long an interface is assumed to have been silent if nothing was ever received on it.
   private static let silenceWithoutTraffic = Duration.seconds(600)
@@ -44,6 +48,7 @@ struct NetworkWatch: Sendable {
     }
     reported.sort { $0.rawValue < $1.rawValue }
     served = interfaces.sorted()
+    updatePorts(usable: Set(routers.flatMap(\.binding.places).map(\.interfaceIndex)))
     let hasLink = routers.contains { router in
       router.binding.placementFailure == nil && router.binding.placement?.vrrpInterfaces.isEmpty == false
     }
@@ -52,7 +57,16 @@ struct NetworkWatch: Sendable {
     return hasLink && linkedSince == nil
   }
 
+  private mutating func updatePorts(usable new: Set<Int>) {
+    let confirmed = usable.subtracting(unconfirmedPorts)
+    unconfirmedPorts = new.subtracting(confirmed)
+    usable = new
+  }
+
   // MARK: What arrives
+
+  /// Records that a packet has passed an interface's switch port. Returns true once for each return of that interface.
+  mutating func confirmPort(of interface: Int) -> Bool { unconfirmedPorts.remove(interface) != nil }
 
   /// Records a received packet. Returns whether it is the first one on this interface since VRRP's link came up.
   mutating func recordTraffic(on interface: Int, at now: Instant) -> Bool {

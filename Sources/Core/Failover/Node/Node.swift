@@ -367,6 +367,10 @@ public struct Node: Sendable {
 
   private mutating func recordTraffic(on interface: Int, at now: Instant) {
     if networks.recordTraffic(on: interface, at: now) { updateNodeEnvironment(at: now) }
+    guard networks.confirmPort(of: interface) else { return }
+    for index in routers.indices where routers[index].binding.hasAddressesWithoutVRRP(on: interface) {
+      pass(.portForwards, to: index, at: now)
+    }
   }
 
   private mutating func receive(_ datagram: ReceivedDatagram, at now: Instant) {

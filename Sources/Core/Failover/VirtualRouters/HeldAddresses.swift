@@ -26,6 +26,8 @@ struct HeldAddresses: Sendable {
   private(set) var failures = AddressFailures()
   /// When to repeat the announcements; nil unless this node is the holder.
   private var announcements: AnnouncementSchedule?
+  /// Whether a blocked switch port may have dropped announcements that this holder has not repeated yet.
+  private var hasLostAnnouncements = false
 
   /// Whether the state changes with the reconciler's next report.
   var awaitsKernel: Bool { kernel == .checking || kernel == .installing }
@@ -64,6 +66,7 @@ struct HeldAddresses: Sendable {
   ///   over.
   mutating func release(mayLeaveToLease: Bool, _ inputs: RouterInputs, _ outbox: inout Outbox, at now: Instant) {
     announcements = nil
+    hasLostAnnouncements = false
     kernel = .idle
     outbox.request(.desiredState)
     let configuration = inputs.configuration
@@ -98,6 +101,14 @@ struct HeldAddresses: Sendable {
   mutating func recordFirstAnnouncement(at now: Instant) { announcements = AnnouncementSchedule(announcedAt: now) }
 
   mutating func scheduleAnnouncement(at time: Instant) { announcements = AnnouncementSchedule(dueAt: time) }
+
+  mutating func recordLostAnnouncements() { hasLostAnnouncements = true }
+
+  mutating func repeatLostAnnouncements(at now: Instant) {
+    guard hasLostAnnouncements else { return }
+    hasLostAnnouncements = false
+    scheduleAnnouncement(at: now)
+  }
 
   mutating func takeDueAnnouncement(at now: Instant) -> Bool { announcements?.takeIfDue(at: now) == true }
 

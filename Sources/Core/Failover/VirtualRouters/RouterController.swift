@@ -83,7 +83,7 @@ extension RouterController {
     case .deadline:
       for timer in Timer.allCases where deadline(of: timer, at: now).isDue(at: now) { expire(timer, &outbox, at: now) }
       return .timer(silenceWatch.takeoverPermission(in: election, at: now))
-    case .wakeUp, .addressConflict: break
+    case .wakeUp, .addressConflict, .portForwards: break
     case .tick(let all):
       inputs.members.refresh(for: inputs.configuration, at: now)
       reporter.logOneWayLinks(oneWayLinks(among: all, at: now), inputs, &outbox, at: now)
@@ -302,8 +302,8 @@ extension RouterController {
 
 // MARK: - Defending the addresses
 //
-// Clients use the host that has announced an address last. So whenever another host may have announced it, or the
-// kernel has lost it, the holder announces it again.
+// Clients use the host that has announced an address last. So whenever another host may have announced it, the
+// kernel has lost it, or a switch port may have dropped the announcement, the holder announces it again.
 
 extension RouterController {
   /// Reacts to an event that arrived while this node was the holder, after the election has handled it.
@@ -321,6 +321,7 @@ extension RouterController {
     case .addressConflict:
       reportContest(&outbox, at: now)
       if heldAddresses.takeAnnouncementAgainstConflict(at: now) { announce(&outbox) }
+    case .portForwards: heldAddresses.recordLostAnnouncements()
     case .setup(let setup, _) where setup.bindingChange == .hardwareAddress: announce(&outbox)
     case .setup(let setup, _) where setup.bindingChange == .ownAddressReturned:
       reporter.logReturnOfOwnAddress(inputs, &outbox)
@@ -331,6 +332,9 @@ extension RouterController {
       restoreService(wereReinstalled: true, &outbox)
     default: break
     }
+    // A holder on probation may be about to yield, and must not draw the real holder's clients here first.
+    let isOnProbation = participation.probation.end != nil
+    if !isOnProbation { heldAddresses.repeatLostAnnouncements(at: now) }
   }
 
   /// Announces the addresses, and runs the hooks again. When the kernel removes an address, it also removes what

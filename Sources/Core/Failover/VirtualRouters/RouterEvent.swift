@@ -38,6 +38,9 @@ enum RouterEvent {
   case probeReply(suspects: [Member], isAssumed: Bool)
   /// Another host has claimed the addresses without speaking VRRP to this node.
   case addressConflict
+  /// The first packet has arrived on a returned interface that has addresses, but not VRRP. Until now, its switch port
+  /// may have dropped the announcements. VRRP's interface needs no such event, because the election repeats them there.
+  case portForwards
 
   // MARK: This host
 
