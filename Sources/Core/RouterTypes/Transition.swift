@@ -150,6 +150,14 @@ extension ParticipationBlocker {
     }
   }
 
+  /// Whether any of the networks that the virtual router needs does not work on this host.
+  public var isNetworkFault: Bool {
+    switch self {
+    case .firewall, .networkFailed, .networkMissing: true
+    default: isCutOff
+    }
+  }
+
   /// Whether a holder can serve until a successor has taken over.
   public var allowsHandover: Bool {
     switch self {

@@ -34,6 +34,25 @@ struct MissingNetworkTests {
     }
   }
 
+  @Test(
+    "The failback delay begins when a network returns, but not after other obstacles",
+    arguments: [
+      (ParticipationBlocker.networkMissing("10.0.0.39/24"), 110), (.networkFailed("eth1"), 110), (.leaseNotRenewed, 10),
+    ])
+  func failbackDelay(blocker: ParticipationBlocker, end: Int) {
+    var file = configuration()
+    file.settings.preemption = .after(.seconds(10))
+    let conditions = TestNode.started([file]).node.conditions
+    var participation = Participation(file, since: at(.zero))
+    for (second, blocker) in [(0, nil), (50, blocker), (100, nil)] {
+      let situation = Participation.Situation(
+        blocker: blocker, isHolder: false, isEligible: true, mayFailBack: true, hasHeardNobody: false)
+      participation.assess(file, conditions, situation, at: at(.seconds(second)))
+    }
+    #expect(participation.dampingEnd == at(.seconds(end)))
+    #expect(!blocker.isCutOff)
+  }
+
   @Test("A holder without IPv6 assumes that a plain peer has both families", arguments: [true, false])
   func plainPeer(isUp: Bool) {
     var node = TestNode.started([configuration(families: [.ipv4, .ipv6], healthy: ["high": 90])])

@@ -153,8 +153,7 @@ public struct Participation: Sendable {
     if node.hasChecked(configuration) {
       var down = Set(node.failedTrackers(of: configuration))
       // A fault of this host's network is damped like a failed tracker, under a name that no tracker has.
-      let isCutOff = situation.blocker?.isCutOff == true || situation.blocker == .firewall
-      if isCutOff || situation.lacksFamily { down.insert(FlapDamping.link) }
+      if situation.blocker?.isNetworkFault == true || situation.lacksFamily { down.insert(FlapDamping.link) }
       damping.record(down: down, isPlanned: node.isInMaintenance(for: configuration), at: now)
     }
     dampingEnd = damping.end(firstStep: configuration.preemption.delay)
