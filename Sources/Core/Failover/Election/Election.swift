@@ -164,7 +164,8 @@ extension Election {
   /// Makes this node the holder.
   private mutating func takeOver(because reason: Transition.Reason, at now: Instant) {
     self.reason = reason
-    phase = .holding(Tenure(since: now, publishedFitness: conditions.fitness, lastAdvertisement: now))
+    let sent = Tenure.SentAdvertisement(time: now, maxAbsence: conditions.maxAbsence)
+    phase = .holding(Tenure(since: now, publishedFitness: conditions.fitness, lastAdvertisement: sent))
     stateMachine.priority = Priority(rawValue: advertisedFitness.priority) ?? stateMachine.priority
     run(.takeOver, at: now)
   }
@@ -172,8 +173,8 @@ extension Election {
   /// Stall rule: makes a holder step down if it has not advertised for so long that another node may have taken over.
   private mutating func stepDownIfStalled(at now: Instant) {
     guard let tenure = phase.tenure else { return }
-    let absence = now - tenure.lastAdvertisement
-    if isAdvertising, absence >= conditions.maxAbsence {
+    let absence = now - tenure.lastAdvertisement.time
+    if isAdvertising, absence >= tenure.lastAdvertisement.maxAbsence {
       // Stay the holder if this check passed a moment ago, because the overdue advertisement is about to be sent.
       if let wakeUp = tenure.lastWakeUp, now - wakeUp < Timing.maxResponseTime { return }
       stepDown(for: nil, because: .absence(absence), at: now)
@@ -755,7 +756,8 @@ extension Election {
     for action in new {
       switch action {
       case .advertise(let priority):
-        phase.updateTenure { $0.lastAdvertisement = now }
+        let sent = Tenure.SentAdvertisement(time: now, maxAbsence: conditions.maxAbsence)
+        phase.updateTenure { $0.lastAdvertisement = sent }
         actions.append(.advertise(priority))
       case .announce: actions.append(.announce)
       }

@@ -95,7 +95,7 @@ public struct Tenure: Sendable {
   /// The fitness that the holder reports to other nodes. A handover holds back a lower priority until the successor is
   /// ready, because any VRRP router could take over on seeing it.
   var publishedFitness: Fitness
-  var lastAdvertisement: Instant
+  var lastAdvertisement: SentAdvertisement
   /// When this node last handled an event while an advertisement was due. It may have claimed the addresses in a hello
   /// at that moment, so the stall rule is suspended briefly afterward, to let the advertisement follow.
   var lastWakeUp: Instant?
@@ -103,4 +103,11 @@ public struct Tenure: Sendable {
   var lastReply: Instant?
   /// The delay before retrying an aborted handover; nil if there is none to retry.
   var backoff: HandoverBackoff?
+
+  struct SentAdvertisement {
+    let time: Instant
+    /// The stall rule's limit at that time. A reload does not change it, because the standbys' timers still run on the
+    /// interval that was advertised.
+    let maxAbsence: Duration
+  }
 }

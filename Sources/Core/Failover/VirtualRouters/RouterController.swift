@@ -51,7 +51,7 @@ public struct RouterController: Sendable {
     let wasActive = isActive
     // After a stall, another node may have served the addresses. Tell the `Connections` module before an overdue
     // announcement brings that node's clients here.
-    if let tenure = election.phase.tenure, now - tenure.lastAdvertisement > configuration.holderTimeout {
+    if let tenure = election.phase.tenure, now - tenure.lastAdvertisement.time > configuration.holderTimeout {
       reportContest(&outbox, at: now)
     }
     let electionEvent = record(event, &outbox, at: now)

@@ -155,7 +155,7 @@ extension RouterController {
       interval: configuration.interval)
     if let tenure = election.phase.tenure {
       report.isHolder = true
-      report.silence = now - tenure.lastAdvertisement
+      report.silence = now - tenure.lastAdvertisement.time
     } else if election.holder == nil, let silence = election.silence {
       report.silence = now - silence.since
     }
