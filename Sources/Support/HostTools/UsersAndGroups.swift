@@ -26,7 +26,7 @@ public struct Account: Sendable {
   public let id: uid_t
   /// The primary group.
   public let group: gid_t
-  /// All groups of the user, including the primary one.
+  /// The groups that a script of this user gets. A script of this process's own user inherits those of the process.
   public private(set) var groups: [gid_t]
   public let home: String
 
@@ -53,10 +53,21 @@ public struct Account: Sendable {
     id = entry.pw_uid
     group = entry.pw_gid
     home = entry.pw_dir.map { String(cString: $0) } ?? "/"
+    groups = id == geteuid() ? Self.inheritedGroups : Self.lookUpGroups(of: name, primary: group)
+  }
+
+  private static var inheritedGroups: [gid_t] {
+    var all = [gid_t](repeating: 0, count: maxGroupsOfUser)
+    let count = getgroups(CInt(all.count), &all)
+    return count >= 0 ? Array(all.prefix(Int(count))) : [getegid()]
+  }
+
+  /// Asks every source in nsswitch.conf, even about a local user such as root, so it blocks during an LDAP outage.
+  private static func lookUpGroups(of name: String, primary group: gid_t) -> [gid_t] {
     var all = [gid_t](repeating: 0, count: maxGroupsOfUser)
     var count = CInt(all.count)
     let isListed = getgrouplist(name, group, &all, &count) >= 0
-    groups = isListed ? Array(all.prefix(Int(count))) : [group]
+    return isListed ? Array(all.prefix(Int(count))) : [group]
   }
 
   /// This user with the groups that it has in a helper. Each helper is also in the group vipd. May block.

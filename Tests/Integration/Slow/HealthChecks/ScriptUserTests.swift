@@ -39,6 +39,27 @@ struct ScriptUserTests {
     }
   }
 
+  @Test("Checks, hooks, and alerts run as root while every lookup of groups hangs, as in an LDAP outage")
+  func silentDirectory() async throws {
+    let file = ClusterFile(
+      trackers: ["own": "script: [/run/who, check], root: true", "flag": "file: /run/flag, weight: 0"],
+      more: ["notify: {run: [/run/who, hook], root: true}"])
+    try await withNode(file) { cluster, node in
+      try cluster.write(text: cluster.fileText + "alerts: [{run: [/run/who, alert], root: true}]\n")
+      try node.install("#!/bin/sh\necho $(id -u) $(id -g) $USER $HOME >/run/ran-$1", as: "who")
+      try node.perform("touch /run/flag")
+      try cluster.start("n1")
+      try await cluster.holder(is: "n1")
+      try await cluster.allNodesAreHealthy()
+
+      // Opening a FIFO that has no writer blocks.
+      try node.perform("mkfifo /run/silent", "mount --bind /run/silent /etc/group", "rm /run/ran-* /run/flag")
+      try await cluster.wait(until: "all three have run") {
+        try node.shell("cat /run/ran-*") == String(repeating: "0 0 root /root\n", count: 3)
+      }
+    }
+  }
+
   @Test(
     "A script has no controlling terminal, even if root starts vipd or the doctor on one",
     arguments: [("vipctl", "doctor --listen 0"), ("vipd", "")])
