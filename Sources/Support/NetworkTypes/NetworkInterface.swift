@@ -20,6 +20,10 @@ public struct NetworkInterface: Sendable, Hashable {
   /// Whether nothing that is sent on it leaves this host.
   public var isLocalOnly: Bool { name == "lo" || isPlaceholder }
 
+  /// Whether vipd may choose this interface for a virtual address by itself. No client reaches `lo`, a dummy, or a
+  /// bridge of Docker. Other bridges for containers, such as lxdbr0, can be real networks.
+  public var mayReachClients: Bool { !isLocalOnly && !Self.isDockerBridge(name) }
+
   public init(index: Int, name: String, hardwareAddress: MACAddress?, isUp: Bool, addresses: [HeldAddress] = []) {
     self.index = index
     self.name = name
@@ -30,11 +34,15 @@ public struct NetworkInterface: Sendable, Hashable {
 
   /// Whether an interface with this name connects containers or virtual machines on this host.
   public static func isForContainers(_ name: String) -> Bool {
-    let prefixes = ["docker", "veth", "virbr", "cni", "flannel", "cali", "lxc", "lxd", "incus", "podman"]
+    let prefixes = ["veth", "virbr", "cni", "flannel", "cali", "lxc", "lxd", "incus", "podman"]
+    return isDockerBridge(name) || prefixes.contains(where: name.hasPrefix)
+  }
+
+  private static func isDockerBridge(_ name: String) -> Bool {
     // Docker names the bridge of a network `br-` and 12 hex digits. The prefix is not enough: a gateway's bridge may be
     // called br-lan.
     let hasNetworkID = name.hasPrefix("br-") && name.count == 15 && name.dropFirst(3).allSatisfy(\.isHexDigit)
-    return hasNetworkID || prefixes.contains(where: name.hasPrefix)
+    return hasNetworkID || name.hasPrefix("docker")
   }
 
   /// The host's own addresses that an admin has chosen. Only they show which network the interface belongs to, because

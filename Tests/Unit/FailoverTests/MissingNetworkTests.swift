@@ -89,6 +89,29 @@ struct MissingNetworkTests {
   }
 
   @Test(
+    "Only the cluster file can put an address on lo, a dummy, or a bridge of Docker",
+    arguments: [
+      ("lo", false), ("dummy0", false), ("docker0", false), ("docker_gwbridge", false), ("br-0123456789ab", false),
+      ("lxdbr0", true), ("virbr0", true), ("br-lan", true),
+    ])
+  func strayInterface(name: String, isChosen: Bool) {
+    let held = [HeldAddress(address: virtual("203.0.113.2/28").address, isOurs: false)]
+    let card = NetworkInterface(index: 9, name: "eth9", hardwareAddress: nil, isUp: true, addresses: held)
+    var stray = NetworkInterface(index: 8, name: name, hardwareAddress: nil, isUp: true, addresses: held)
+    stray.isPlaceholder = name == "dummy0"
+    func located(_ address: VirtualAddress, among interfaces: [NetworkInterface]) -> String? {
+      var file = configuration()
+      file.families[0].addresses = [address]
+      var host = HostInterfaces()
+      host.update(to: interfaces)
+      return host.resolveConfigurations([file], virtual: [])[0].addresses[0].interface
+    }
+    #expect(located(virtual("203.0.113.9/28"), among: [stray, card]) == (isChosen ? name : "eth9"))
+    #expect(located(virtual("203.0.113.9/28"), among: [stray]) == (isChosen ? name : nil))
+    #expect(located(virtual("203.0.113.9/28", on: name), among: [stray, card]) == name)
+  }
+
+  @Test(
     "Without a source address, a node probes only for virtual IPv6 addresses",
     arguments: [("fd00::39", true), ("fd00::2", false), ("fd00::1", false)])
   func anonymousProbe(address: String, isSent: Bool) throws {

@@ -210,9 +210,10 @@ extension VirtualRouterConfiguration {
     var here = self
     for family in families.indices {
       let own = families[family].localAddress
+      let candidates = interfaces.lazy.filter { $0.mayReachClients || $0.name == families[family].interface }
       for (index, virtual) in families[family].addresses.enumerated() where !named.contains(virtual.ip) {
         guard !virtual.ip.isLinkLocal, !virtual.address.network(contains: own) else { continue }
-        let homes = interfaces.filter { virtual.address.sharesNetwork(with: $0.configuredAddresses) }
+        let homes = candidates.filter { virtual.address.sharesNetwork(with: $0.configuredAddresses) }
         guard let first = homes.first, !homes.contains(where: { $0.name == virtual.interface }) else { continue }
         here.families[family].addresses[index].interface = homes.contains { $0.holds(own) } ? nil : first.name
       }

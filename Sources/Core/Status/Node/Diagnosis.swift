@@ -132,8 +132,8 @@ public struct Diagnosis {
       advice: "remove one of them")
   }
 
-  /// A problem if no interface is in the address's network, which is often a typing error. A host address (/32) has no
-  /// network.
+  /// A problem if no interface that vipd may choose is in the address's network, which is often a typing error. A host
+  /// address (/32) has no network.
   private func missingNetworkProblem(_ address: VirtualAddress, on interface: NetworkInterface) -> Problem? {
     guard address.interface == nil, !address.ip.isLinkLocal,
       address.address.prefixLength < address.address.family.addressBits,
@@ -141,7 +141,8 @@ public struct Diagnosis {
       !address.address.sharesNetwork(with: interface.addresses.lazy.filter { !$0.isOurs }.map(\.address))
     else { return nil }
     return Problem(
-      .clusterFile, "\(address.address): this host has no address in that network, so neighbors may not find it",
+      .clusterFile,
+      "\(address.address): \(interface.name) has no address of its own in that network, so neighbors may not find it",
       advice: "correct it, or name its 'interface'")
   }
 

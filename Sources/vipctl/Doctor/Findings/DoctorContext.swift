@@ -80,7 +80,8 @@ public struct DoctorContext: Sendable {
     let usual = interface(named: virtual.interface ?? router.interface, in: router, family: address.family)
     guard virtual.interface == nil else { return usual }
     if let usual, address.sharesNetwork(with: usual.addresses) { return usual }
-    let inSameNetwork = interfaces.first { address.sharesNetwork(with: $0.link.interface.configuredAddresses) }
+    let candidates = interfaces.filter(\.link.interface.mayReachClients)
+    let inSameNetwork = candidates.first { address.sharesNetwork(with: $0.link.interface.configuredAddresses) }
     return inSameNetwork ?? usual
   }
 
@@ -90,7 +91,9 @@ public struct DoctorContext: Sendable {
   ) -> HostInterface? {
     if let name { return interfaces.first { $0.name == name } }
     guard let own = configuration.address(of: node, in: router, family) else { return nil }
-    return interfaces.first { $0.holds(own) }
+    // With an unnumbered link, the same address is also on lo.
+    let holders = interfaces.filter { $0.holds(own) }
+    return holders.first { !$0.isLocalOnly } ?? holders.first
   }
 
   /// The virtual addresses of this node's virtual routers.

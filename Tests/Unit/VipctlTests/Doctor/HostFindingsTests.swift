@@ -8,24 +8,27 @@ import Testing
 
 /// What `vipctl doctor` says about the host's interfaces, before vipd runs.
 struct HostFindingsTests {
-  private func interface(_ number: Int, with address: String) -> HostInterface {
+  private func interface(_ number: Int, named name: String? = nil, with addresses: String...) -> HostInterface {
     let interface = NetworkInterface(
-      index: number + 2, name: "eth\(number)", hardwareAddress: nil, isUp: true,
-      addresses: [HeldAddress(address: InterfaceAddress(address)!, isOurs: false)])
+      index: number + 2, name: name ?? "eth\(number)", hardwareAddress: nil, isUp: true,
+      addresses: addresses.map { HeldAddress(address: InterfaceAddress($0)!, isOurs: false) })
     return HostInterface(link: HostLink(interface: interface, isEnabled: true))
   }
 
-  private func advice(for address: String) throws -> [String?] {
+  private func context(for address: String, others: [HostInterface] = []) throws -> DoctorContext {
     let text = """
       cluster: a
       nodes: [{name: a, address: 10.0.10.31}, {name: b, address: 10.0.10.32}]
       virtual_routers: [{name: r, vrid: 1, addresses: [\(address)]}]
       """
     let cluster = try ClusterFile.parse(text: text, fileName: "test").get()
-    let context = DoctorContext(
+    return DoctorContext(
       configuration: cluster, file: .init(path: "test", digest: ""), node: cluster.nodes[0],
-      interfaces: [interface(0, with: "10.0.10.31/24"), interface(1, with: "203.0.113.11/24")])
-    return HostFindings.interfaces(of: context).map(\.fix.advice)
+      interfaces: others + [interface(0, with: "10.0.10.31/24"), interface(1, with: "203.0.113.11/24")])
+  }
+
+  private func advice(for address: String) throws -> [String?] {
+    HostFindings.interfaces(of: try context(for: address)).map(\.fix.advice)
   }
 
   @Test("A /32 in another interface's network gets a warning, and both fixes end it")
@@ -33,5 +36,21 @@ struct HostFindingsTests {
     #expect(try advice(for: "203.0.113.39/32") == ["write 203.0.113.39/24, or give the address `interface: eth1`"])
     #expect(try advice(for: "203.0.113.39/24") == [])
     #expect(try advice(for: "{address: 203.0.113.39/32, interface: eth1}") == [])
+  }
+
+  @Test(
+    "The doctor expects an address on the interface that vipd chooses",
+    arguments: [("lo", "eth1"), ("docker0", "eth1"), ("lxdbr0", "lxdbr0")])
+  func strayInterface(name: String, chosen: String) throws {
+    let stray = interface(7, named: name, with: "203.0.113.1/32")
+    #expect(try context(for: "203.0.113.39/24", others: [stray]).addressInterfaces.map(\.name) == [chosen])
+    let named = try context(for: "{address: 203.0.113.39/24, interface: \(name)}", others: [stray])
+    #expect(named.addressInterfaces.map(\.name) == [name])
+  }
+
+  @Test("A copy of the node's own address does not make the doctor choose lo")
+  func unnumberedLink() throws {
+    let loopback = interface(7, named: "lo", with: "10.0.10.31/32", "203.0.113.1/32")
+    #expect(try context(for: "203.0.113.39/24", others: [loopback]).addressInterfaces.map(\.name) == ["eth1"])
   }
 }
