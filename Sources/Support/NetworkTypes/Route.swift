@@ -18,10 +18,11 @@ public struct Route: Sendable, Hashable {
   public init(to destination: InterfaceAddress) { self.destination = destination }
 
   /// Whether the kernel removes the route at the end of these addresses' lease. Only IPv6 routes have a lease of their
-  /// own.
+  /// own. An IPv4 route goes with its source address, but only in the main table. fib_sync_down_addr in
+  /// net/ipv4/fib_semantics.c
   public func ends(with addresses: [IPAddress]) -> Bool {
     if destination.family == .ipv6 { return true }
-    guard let source else { return false }
+    guard let source, table == Self.mainTable else { return false }
     return addresses.contains(source)
   }
 }

@@ -64,6 +64,17 @@ struct RestartTests {
     }
   }
 
+  @Test("No route outlives the address after the last node has stopped", arguments: [100, 254])
+  func lastStop(table: Int) async throws {
+    let file = ClusterFile(more: ["routes: [{to: 192.0.2.0/24, via: 10.0.10.1, table: \(table)}]"])
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false) { cluster in
+      func hasRoute() throws -> Bool { try cluster["n1"].shell("ip route show table all").contains("192.0.2.0/24") }
+      try await cluster.wait(until: "n1 has the route") { try hasRoute() }
+      try await cluster.stop("n1")
+      try await cluster.wait(until: "the route is gone") { try !hasRoute() }
+    }
+  }
+
   @Test("Addresses without a lease are handed over, because nothing would remove them")
   func withoutLease() async throws {
     try await Cluster.with(ClusterFile(more: ["lease: off"]), services: false) { cluster in

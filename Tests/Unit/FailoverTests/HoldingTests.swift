@@ -130,8 +130,14 @@ struct HoldingTests {
   @Test("The last node to stop leaves only those routes that end with the lease")
   func routesAfterStop() {
     var file = configuration(isLeased: true)
-    let expiring = Route(to: InterfaceAddress(host: ip("2001:db8::1")))
-    file.routes = [Route(to: InterfaceAddress(host: ip("198.51.100.1"))), expiring]
+    func route(to destination: String, from source: String? = nil, table: Int = Route.mainTable) -> Route {
+      var route = Route(to: InterfaceAddress(host: ip(destination)))
+      route.source = source.map(ip)
+      route.table = table
+      return route
+    }
+    let expiring = [route(to: "2001:db8::1", table: 100), route(to: "198.51.100.1", from: "10.0.0.39")]
+    file.routes = [route(to: "198.51.100.2"), route(to: "198.51.100.3", from: "10.0.0.39", table: 100)] + expiring
     var node = TestNode.started([file])
     _ = node.handle(.deadline, at: at(.seconds(4)))
     _ = node.handle(.stop, at: at(.seconds(4)))
@@ -139,6 +145,6 @@ struct HoldingTests {
     for case .kernel(.want(let desired)) in node.handle(.deadline, at: at(.milliseconds(5100))) {
       routes = desired.holdings.flatMap(\.routes)
     }
-    #expect(routes == [expiring])
+    #expect(routes == expiring)
   }
 }
