@@ -88,6 +88,46 @@ struct ClusterShapeTests {
     #expect(findings.contains("a check of every gateway of its sync group"))
   }
 
+  private static let route = "virtual_routes { default via 10.0.20.50 dev lan0 }"
+
+  @Test(
+    "A route's link is tracked once, with weight 0, unless it needs no tracker",
+    arguments: [
+      (route, true), ("\(route);virtual_routes { 10.9.0.0/16 oif lan0 }", true),
+      ("\(route);track_interface { lan0 }", true), ("\(route);track_interface { lan0 weight -5 }", true),
+      ("\(route);virtual_ipaddress { 10.0.20.9/24 dev lan0 }", false), ("\(route);use_vmac lan0", false),
+      (route.replacing("lan0", with: "lan0 no_track"), false), (route.replacing("lan0", with: "eth0"), false),
+      (route.replacing("dev lan0", with: ""), false),
+    ])
+  func routeLink(keys: String, isTracked: Bool) throws {
+    let (cluster, findings) = try convert(instance("eth0", "10.0.1.9/24", keys))
+    #expect(cluster.trackers.map(\.kind) == (isTracked ? [.interface("lan0")] : []))
+    #expect(cluster.virtualRouters[0].trackers.map(\.weight) == (isTracked ? [0] : []))
+    #expect(findings.contains("ignores its weight") == keys.contains("weight"))
+  }
+
+  @Test("A route's link counts for another instance only in a sync group", arguments: [true, false])
+  func routeLinkInGroup(isGroup: Bool) throws {
+    let group = isGroup ? "vrrp_sync_group g {;group { eth0 eth1 };};" : ""
+    let instances = instance("eth0", "10.0.1.9", vrid: 8) + instance("eth1", "10.0.2.9", Self.route)
+    let (cluster, _) = try convert(group + instances, own: ["10.0.1.N", "10.0.2.N"])
+    let tracked = cluster.virtualRouters.map { $0.trackers.map(\.tracker.rawValue).contains("link-lan0") }
+    #expect(tracked == [isGroup, true])
+  }
+
+  @Test(
+    "An interface that keepalived creates for another instance is not tracked",
+    arguments: [
+      ("use_vmac", "vrrp.8"), ("use_vmac", "vrrp1.8"), ("use_vmac", "mac.8"), ("use_vmac gw0", "gw0"),
+      ("use_vmac 02:00:00:00:00:01 name gw0", "gw0"), ("use_ipvlan bridge gw0", "gw0"),
+    ])
+  func routeOnVirtualInterface(keys: String, device: String) throws {
+    let route = Self.route.replacing("lan0", with: device)
+    let instances = instance("eth0", "10.0.1.9", vrid: 8, keys) + instance("eth1", "10.0.2.9", route)
+    let (cluster, _) = try convert("global_defs {;vmac_prefix mac;};" + instances, own: ["10.0.1.N", "10.0.2.N"])
+    #expect(cluster.trackers == [])
+  }
+
   @Test("The advice to reject packets has a condition", arguments: ["no_accept", "strict_mode on"])
   func acceptance(keyword: String) throws {
     #expect(

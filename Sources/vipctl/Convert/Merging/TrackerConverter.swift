@@ -66,18 +66,37 @@ struct TrackerConverter {
   /// links.
   private func tracks(of member: HostInstance) -> [KeepalivedSettings.Track] {
     let instances = member.syncedInstances
-    let own = instances.flatMap(\.tracks) + (member.group?.tracks ?? [])
+    let written = instances.flatMap(\.tracks) + (member.group?.tracks ?? [])
+    let own = addingRouteLinks(of: member, to: written)
     guard instances.count > 1, let group = member.group else {
       // The link that VRRP uses needs no tracker: a node does not participate without it.
       return own.filter { $0.kind != .interface || $0.name != member.instance.interface }
     }
-    let links = instances.flatMap { instance in
-      [instance.interface] + instance.allAddresses.map { instance.realInterface($0.interface) }
-    }
     return own
-      + links.compactMap(\.self).map { link in
+      + instances.flatMap(\.links).map { link in
         .init(kind: .interface, name: link, precedesDefinition: false, place: group.place)
       }
+  }
+
+  /// Tracks the links that only routes use, with weight 0. As in keepalived, that overrides a weight in
+  /// `track_interface`.
+  private func addingRouteLinks(of member: HostInstance, to written: [KeepalivedSettings.Track])
+    -> [KeepalivedSettings.Track]
+  {
+    var tracks = written
+    let countedLinks = member.syncedInstances.flatMap(\.links)
+    for link in member.syncedInstances.flatMap(\.routeLinks) {
+      guard !countedLinks.contains(link.name), !member.host.settings.isVirtualInterface(link.name) else { continue }
+      let existing = tracks.indices.filter { tracks[$0].kind == .interface && tracks[$0].name == link.name }
+      if existing.isEmpty { tracks.append(link) }
+      for index in existing where (tracks[index].weight ?? 0) != 0 {
+        tracks[index].weight = 0
+        log.note(
+          "keepalived ignores its weight, because a route uses it; so does the new file", about: link.name,
+          at: tracks[index].place)
+      }
+    }
+    return tracks
   }
 
   private mutating func convert(_ track: KeepalivedSettings.Track, of member: HostInstance) -> Tracker? {

@@ -68,10 +68,11 @@ struct InstanceReader {
       instance.tracks += values.tracks(line, definedTrackers: definedTrackers)
     case "virtual_ipaddress": instance.addresses += values.entries(line).compactMap { virtualAddress($0) }
     case "virtual_ipaddress_excluded": instance.excluded += values.entries(line).compactMap { virtualAddress($0) }
-    case "virtual_routes": instance.routes += values.entries(line).compactMap { route($0) }
+    case "virtual_routes":
+      for entry in values.entries(line) { readRoute(entry, into: &instance) }
     case "no_virtual_ipaddress": break
-    case "use_vmac":
-      instance.virtualInterface = line.arguments.first { $0 != "name" }
+    case "use_vmac", "use_ipvlan":
+      instance.virtualInterfaceWords = Array(line.arguments)
       values.logUnconverted(line, in: "vrrp_instance")
     case let keyword where keyword.hasPrefix("notify"):
       if let hook = values.hook(line) { instance.hooks.append(hook) }
@@ -135,14 +136,16 @@ struct InstanceReader {
     return result
   }
 
-  private func route(_ line: KeepalivedStatement) -> Route? {
+  private func readRoute(_ line: KeepalivedStatement, into instance: inout KeepalivedSettings.Instance) {
     guard let route = RouteLine(line.words).route else {
       log.error(
         "vipd's routes have only via, dev, src, metric, and a table's number (remove this one here, and set it in a `notify` program with"
           + " `root: true`)", at: line.place)
-      return nil
+      return
     }
-    return route
+    instance.routes.append(route)
+    guard let link = route.interface, !line.words.contains("no_track") else { return }
+    instance.routeLinks.append(.init(kind: .interface, name: link, precedesDefinition: false, place: line.place))
   }
 
   // MARK: Keys

@@ -35,6 +35,8 @@ struct KeepalivedSettings: Sendable {
   var usesV2Checksum = false
   /// Whether the file names another multicast group than that of RFC 9568.
   var hasOwnGroup = false
+  /// How the names begin that keepalived gives to its interfaces with a virtual MAC address.
+  var virtualInterfacePrefixes = ["vrrp"]
   var scripts: [Script] = []
   var processes: [Process] = []
   var files: [TrackFile] = []
@@ -138,9 +140,11 @@ struct KeepalivedSettings: Sendable {
     /// The value of `strict_mode`. Nil if the global setting applies.
     var isStrict: Bool?
     var signing: SigningEntry?
-    /// The name of the interface with the virtual MAC address, if the file gives it one.
-    var virtualInterface: String?
+    /// The words after `use_vmac` or `use_ipvlan`. Any of them can be the name of the interface that keepalived creates.
+    var virtualInterfaceWords: [String] = []
     var routes: [Route] = []
+    /// The interfaces that routes name with `dev`. keepalived tracks each, unless the route has `no_track`.
+    var routeLinks: [Track] = []
     var usesV2Checksum = false
     var preempts = true
     var preemptDelay = 0.0
@@ -150,6 +154,17 @@ struct KeepalivedSettings: Sendable {
     /// The addresses that move with the others, but that keepalived does not advertise.
     var excluded: [VirtualAddress] = []
     var hooks: [Hook] = []
+  }
+}
+
+extension KeepalivedSettings {
+  /// Whether keepalived creates this interface for one of its instances, so that it does not exist with vipd.
+  func isVirtualInterface(_ name: String) -> Bool {
+    let hasPrefix = virtualInterfacePrefixes.contains(where: name.hasPrefix)
+    return instances.contains { instance in
+      let isDefaultName = hasPrefix && name.hasSuffix(".\(instance.vrid ?? 0)")
+      return isDefaultName || instance.virtualInterfaceWords.contains(name)
+    }
   }
 }
 
@@ -175,12 +190,16 @@ extension KeepalivedSettings.Instance {
   /// The virtual addresses whose prefix length shows the network that VRRP uses.
   var networks: [InterfaceAddress] { allAddresses.filter(isOnVRRPInterface).map(\.address).filter(\.showsNetwork) }
 
+  /// The interfaces of VRRP and of the virtual addresses.
+  var links: [String] { ([interface] + allAddresses.map { realInterface($0.interface) }).compactMap(\.self) }
+
   func isOnVRRPInterface(_ address: VirtualAddress) -> Bool { realInterface(address.interface) == interface }
 
   /// The interface that vipd uses for `name`. Nil, and the interface with the virtual MAC address, both stand for the
   /// instance's own interface.
   func realInterface(_ name: String?) -> String? {
-    let hasVirtualMAC = name == virtualInterface || name == "vrrp.\(vrid ?? 0)"
-    return name == nil || hasVirtualMAC ? interface : name
+    guard let name else { return interface }
+    let hasVirtualMAC = virtualInterfaceWords.contains(name) || name == "vrrp.\(vrid ?? 0)"
+    return hasVirtualMAC ? interface : name
   }
 }

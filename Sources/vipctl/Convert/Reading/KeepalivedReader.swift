@@ -47,6 +47,9 @@ struct KeepalivedReader {
     case "script_user": settings.scriptUser = values.user(statement.arguments, at: statement.place)
     case "vrrp_strict": settings.isStrict = true
     case "v3_checksum_as_v2": settings.usesV2Checksum = true
+    case "vmac_prefix", "vmac_addr_prefix":
+      settings.virtualInterfacePrefixes += statement.arguments
+      values.logUnconverted(statement, in: "global_defs")
     default: values.logUnconverted(statement, in: "global_defs")
     }
   }
