@@ -128,6 +128,20 @@ struct ClusterShapeTests {
     #expect(cluster.trackers == [])
   }
 
+  @Test(
+    "A corrected weight gets a second warning if another check of its virtual router keeps a weight",
+    arguments: [(-20, true, true), (20, true, true), (0, true, false), (-2, true, false), (-20, false, false)])
+  func outweighingCorrection(otherWeight: Int, isSameRouter: Bool, warns: Bool) throws {
+    let scripts = "vrrp_script disk {;script /d;weight -5;};vrrp_script web {;script /w;weight \(otherWeight);};"
+    let first = instance(
+      "eth0", "10.0.1.9", vrid: 8, "@a priority 110;track_script {;disk;\(isSameRouter ? "web" : "");}")
+    let second = instance("eth1", "10.0.2.9", "@a priority 110;track_script { web }")
+    let (cluster, findings) = try convert(scripts + first + second, own: ["10.0.1.N", "10.0.2.N"])
+    #expect(cluster.virtualRouters[0].trackers[0].weight == -11)
+    #expect(findings.contains("outweigh") == warns)
+    #expect(findings.contains(/warning: disk: it can now outweigh web, .*restore `weight: -5`/) == warns)
+  }
+
   @Test("The advice to reject packets has a condition", arguments: ["no_accept", "strict_mode on"])
   func acceptance(keyword: String) throws {
     #expect(

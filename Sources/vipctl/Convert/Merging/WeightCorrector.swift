@@ -1,5 +1,6 @@
 import Configuration
 import NetworkTypes
+import TextOutput
 import VRRP
 
 /// Removes the weights that cannot move the addresses, so that vipd computes weights that can.
@@ -13,8 +14,8 @@ struct WeightCorrector {
   }
 
   /// Makes one change at a time, and then looks again, because each change may affect other virtual routers.
-  func correctingWeights(of draft: ClusterDraft) -> ClusterDraft {
-    var draft = draft
+  func correctingWeights(of original: ClusterDraft) -> ClusterDraft {
+    var draft = original
     var hasRenumbered = false
     while let stuck = nextStuckTracker(in: draft) {
       let place = draft.place(of: stuck.name)
@@ -30,6 +31,7 @@ struct WeightCorrector {
           draft.cluster.nodes, because: "no weight can move the address to a node with priority 1", at: place)
       }
     }
+    warnOfOutweighedChecks(in: draft, correctedFrom: original)
     logWeightsThatExceedAllPriorities(in: draft)
     return draft
   }
@@ -74,6 +76,22 @@ struct WeightCorrector {
   private func isTiedAtMaximum(_ failover: FailoverCase) -> Bool {
     guard let next = failover.next else { return false }
     return failover.holder.base != next.base && Int(next.priority.rawValue) == KeepalivedSettings.maxBackupPriority
+  }
+
+  /// A small weight may have marked a minor check. It is corrected anyway, because it may also be the proxy's.
+  private func warnOfOutweighedChecks(in draft: ClusterDraft, correctedFrom original: ClusterDraft) {
+    let weighted = draft.cluster.trackers.filter { ($0.weight ?? 0) != 0 }.map(\.name)
+    let trackLists = draft.cluster.virtualRouters.map { $0.trackers.map(\.tracker) }
+    for (old, new) in zip(original.cluster.trackers, draft.cluster.trackers) {
+      guard let oldWeight = old.weight, new.weight == nil else { continue }
+      let trackedTogether = trackLists.filter { $0.contains(new.name) }.joined()
+      let others = weighted.filter(trackedTogether.contains).map(\.rawValue)
+      guard !others.isEmpty else { continue }
+      log.warning(
+        "it can now outweigh \(others.inWords), so its failure on a standby can block a failover "
+          + "(if you meant it as a minor check, restore `weight: \(oldWeight)` in the new file)",
+        about: new.name.rawValue, at: draft.place(of: new.name))
+    }
   }
 
   private func logWeightsThatExceedAllPriorities(in draft: ClusterDraft) {
