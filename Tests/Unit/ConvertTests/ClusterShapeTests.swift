@@ -142,6 +142,18 @@ struct ClusterShapeTests {
     #expect(findings.contains(/warning: disk: it can now outweigh web, .*restore `weight: -5`/) == warns)
   }
 
+  @Test(
+    "A sync group can split if the priorities in the new file are equal",
+    arguments: [(100, 100, true), (255, 254, false), (101, 100, false)])
+  func groupWithEqualPriorities(first: Int, second: Int, canSplit: Bool) throws {
+    let keys = "@a priority \(first);@b priority \(second)"
+    let instances = instance("eth0", "10.0.1.9", vrid: 8, keys) + instance("eth1", "10.0.2.9", keys)
+    let file = "vrrp_sync_group g {;group { eth0 eth1 };};" + instances
+    let findings = try convert(file, own: ["10.0.1.N", "10.0.2.N"]).findings
+    #expect(findings.contains(/warning: g: .*distinct priorities/) == canSplit)
+    #expect(findings.contains("move together") == !canSplit)
+  }
+
   @Test("The advice to reject packets has a condition", arguments: ["no_accept", "strict_mode on"])
   func acceptance(keyword: String) throws {
     #expect(

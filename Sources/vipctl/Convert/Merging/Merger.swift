@@ -34,6 +34,7 @@ struct Merger {
 
     let corrected = WeightCorrector(log: log).correctingWeights(of: draft)
     guard let cluster = corrected.validated(log: log) else { return .failed }
+    for (router, entry) in zip(routers, cluster.virtualRouters) { reportSyncGroup(of: router, convertedTo: entry) }
     return .cluster(cluster)
   }
 
@@ -84,6 +85,28 @@ struct Merger {
       log.warning(
         "with several networks, vipd fails over from a switch port that loses its VLAN only if a check fails "
           + "(give each virtual router \(checks))", about: router.best.name, at: router.place)
+    }
+  }
+
+  /// Only preemption brings the virtual routers of a sync group together again after they have split, and no node
+  /// preempts one with the same priority.
+  private func reportSyncGroup(of router: MatchedRouter, convertedTo entry: ClusterConfiguration.VirtualRouterEntry) {
+    let hasEqualPriorities = Set(entry.candidates.map(\.priority)).count < entry.candidates.count
+    let risk = "a short link failure can leave its addresses on different nodes permanently"
+    for member in router.members where member.syncedInstances.count > 1 {
+      guard let group = member.group else { continue }
+      if router.members[0].preemption == .never {
+        log.warning(
+          "with nopreempt, \(risk) (after the migration, put them into one virtual router, with a check of each "
+            + "network's gateway)", about: group.name, at: group.place)
+      } else if hasEqualPriorities {
+        log.warning(
+          "with equal priorities, \(risk) (give the nodes distinct priorities)", about: group.name, at: group.place)
+      } else {
+        log.note(
+          "its virtual routers track each other's links and checks, so they move together, "
+            + "except while spanning tree blocks only one of their ports", about: group.name, at: group.place)
+      }
     }
   }
 

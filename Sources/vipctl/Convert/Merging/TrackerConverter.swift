@@ -19,7 +19,6 @@ struct TrackerConverter {
     let byMember = router.members.map { member in
       tracks(of: member).compactMap { track in convert(track, of: member) }
     }
-    reportSyncGroup(of: router)
     return router.merged(byMember, about: "checks", log: log).map { tracker, nodes in
       let name = add(tracker, on: nodes)
       // The weight is a placeholder: the list `track` in the new file has only names.
@@ -41,25 +40,6 @@ struct TrackerConverter {
     if !exists { trackers.append(tracker) }
     places[tracker.name] = places[original.name]
     return tracker.name
-  }
-
-  /// Only preemption brings the virtual routers of a sync group together again after they have split.
-  private func reportSyncGroup(of router: MatchedRouter) {
-    let preempts = router.members[0].preemption != .never
-    for member in router.members where member.syncedInstances.count > 1 {
-      guard let group = member.group else { continue }
-      if preempts {
-        log.note(
-          "its virtual routers track each other's links and checks, so they move together, "
-            + "except while spanning tree blocks only one of their ports", about: group.name,
-          at: group.place)
-      } else {
-        log.warning(
-          "with nopreempt, a short link failure can leave its addresses on different nodes permanently (after the "
-            + "migration, put them into one virtual router, with a check of each network's gateway)",
-          about: group.name, at: group.place)
-      }
-    }
   }
 
   /// Everything that an instance tracks. The instances of a sync group have the same trackers, and track each other's
