@@ -154,6 +154,27 @@ struct ClusterShapeTests {
     #expect(findings.contains("move together") == !canSplit)
   }
 
+  @Test(
+    "An address option that makes a difference gets a warning, and does not change the cluster",
+    arguments: [
+      ("no_track", "moves nothing"), ("peer 10.0.9.1", "no route to that peer"), ("noprefixroute", "whole subnet"),
+      ("preferred_lft forever", "deprecated"), ("scope global", nil),
+    ] as [(String, String?)])
+  func addressOption(option: String, difference: String?) throws {
+    let (cluster, findings) = try convert(instance("eth0", "10.0.1.9/24 \(option)"))
+    #expect(try cluster == convert(instance("eth0", "10.0.1.9/24")).0)
+    #expect(findings.contains("warning") == (difference != nil))
+    #expect(findings.contains(difference ?? "does not need it"))
+  }
+
+  @Test(
+    "A process that is matched by its command line gets a warning",
+    arguments: [("/x/proxy;full_command", true), ("/x/proxy -d", true), ("proxy", false)])
+  func commandLine(process: String, warns: Bool) throws {
+    let file = "vrrp_track_process p {;process \(process);};" + instance("eth0", "10.0.1.9/24", "track_process { p }")
+    #expect(try convert(file).findings.contains("warning: p: with full_command") == warns)
+  }
+
   @Test("The advice to reject packets has a condition", arguments: ["no_accept", "strict_mode on"])
   func acceptance(keyword: String) throws {
     #expect(

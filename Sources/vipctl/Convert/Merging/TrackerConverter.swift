@@ -152,6 +152,12 @@ struct TrackerConverter {
 
   private func tracker(_ name: TrackerName, for process: KeepalivedSettings.Process, weight: Int) -> Tracker {
     let matchesCommandLine = process.isFullCommand || process.command.count > 1
+    if matchesCommandLine {
+      log.warning(
+        "with full_command or arguments, vipd accepts any command line that contains the text, so /x/proxy_exporter "
+          + "passes for /x/proxy (if `pgrep -af` finds other processes, check by process name, or with a script)",
+        about: process.name, at: process.place)
+    }
     let match: ClusterConfiguration.ProcessCheck.Match =
       matchesCommandLine ? .commandLine(process.command.joined(separator: " ")) : .name(process.command[0].baseName)
     return Tracker(name: name, kind: .process(.init(match, minimumCount: process.quorum)), weight: weight)

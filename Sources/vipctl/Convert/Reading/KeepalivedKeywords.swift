@@ -104,11 +104,27 @@ enum KeepalivedKeywords {
       "smtp_alert smtp_alert_vrrp"
     ),
     (
+      .warning,
+      "vipd always tracks an address's link, so losing it moves all addresses; while no node has that link, a failed "
+        + "check with a weight moves nothing (if VRRP uses another link, give the address its own virtual router)",
+      "no_track"
+    ),
+    (.warning, "vipd adds the address without a peer, so there is no route to that peer (add one to `routes`)", "peer"),
+    (
+      .warning,
+      "not carried over, so the holder can get a route to the address's whole subnet "
+        + "(to avoid that, write the address as /32 or /128, with its `interface`)",
+      "noprefixroute"
+    ),
+    (
+      .warning,
+      "not carried over: vipd's IPv4 addresses are always preferred, and its IPv6 addresses are always deprecated, "
+        + "so the host avoids sending from those (if it must, give a route a `source`)",
+      "preferred_lft"
+    ),
+    (
       .note, "vipd has no such option, and does not need it",
-      """
-      use_ipvlan brd broadcast scope label peer
-      home mngtmpaddr noprefixroute autojoin
-      """
+      "use_ipvlan brd broadcast scope label home mngtmpaddr autojoin"
     ),
     (
       .note, "not needed with vipd",
@@ -134,7 +150,7 @@ enum KeepalivedKeywords {
       lvs_netlink_cmd_rcv_bufs_force lvs_netlink_monitor_rcv_bufs_force lvs_process_name min_auto_priority_delay nftables_counters
       nftables_ipvs nftables_ipvs_priority nftables_ipvs_start_fwmark owner_ignore_adverts process_monitor_rcv_bufs_force
       reload_check_config reload_file reload_time_file state_dump_file stats_dump_file timer_expired_backup vmac_garp_intvl
-      vrrp_vmac_garp_intvl set_supplementary_groups SSL lvs_id -nodad no_track preferred_lft
+      vrrp_vmac_garp_intvl set_supplementary_groups SSL lvs_id -nodad
       """
     ),
   ]
