@@ -11,7 +11,7 @@ import TextOutput
 struct CheckFindings {
   let context: DoctorContext
 
-  /// A finding for each check that fails or cannot run.
+  /// A finding for each check that fails or cannot run, and one note for all scripts that ran without their sandbox.
   ///
   /// - Parameter known: the findings so far. A script is not run if they say that vipd refuses it, that it may stop
   ///   keepalived, or that it was not examined.
@@ -21,26 +21,38 @@ struct CheckFindings {
     let skipped = known.filter { $0.kind == .notChecked }
     let excluded = (rejected + skipped).map(\.subject)
     var findings: [Problem] = []
+    var ranWithoutSandbox: [String] = []
     for tracker in context.trackers where !excluded.contains(tracker.name.rawValue) {
+      let name = tracker.name.rawValue
+      if let obstacle = obstacle(to: tracker) {
+        findings.append(
+          Problem(
+            .notChecked, .note, name, seen: "the check was not run: \(obstacle)", why: "it may fail in vipd", fix: []))
+        continue
+      }
       if let finding = await runCheck(of: tracker) { findings.append(finding) }
+      if tracker.isSandboxedScript { ranWithoutSandbox.append(name) }
     }
+    if !ranWithoutSandbox.isEmpty { findings.append(sandboxNote(for: ranWithoutSandbox)) }
     return findings
   }
 
-  /// Runs the tracker's check once. Returns a finding if the check fails or cannot run.
+  private func sandboxNote(for trackers: [String]) -> Problem {
+    Problem(
+      .notChecked, .note, "check scripts", seen: "\(trackers.inWords) ran without the sandbox of vipd's systemd units",
+      why: "a script can pass here and fail there, for example if it writes to /var/log",
+      advice: "once vipd runs, read the results in `vipctl status --details`", fix: [])
+  }
+
+  /// Runs the tracker's check once. Returns a finding if the check fails.
   private func runCheck(of tracker: ClusterConfiguration.Tracker) async -> Problem? {
-    let name = tracker.name.rawValue
-    if let obstacle = obstacle(to: tracker) {
-      return Problem(
-        .notChecked, .note, name, seen: "the check was not run: \(obstacle)", why: "it may fail in vipd", fix: [])
-    }
     let report = await TrackerHost(helperUser: ScriptValidation.defaultUser).checkOnce(tracker)
     let mayFailHere = tracker.isPrimary || report.benignCause == .elsewhere
     guard report.isUp != true, !mayFailHere else { return nil }
     return Problem(
-      .tracker, .warning, name, seen: "the check fails now: \(report.detail)",
+      .tracker, .warning, tracker.name.rawValue, seen: "the check fails now: \(report.detail)",
       why: "this node would not take over from healthy nodes",
-      advice: DaemonFindings.trackerAdvice(adding: report.rejection?.advice ?? tracker.privilegeAdvice),
+      advice: DaemonFindings.trackerAdvice(for: tracker, adding: report.rejection?.advice ?? tracker.privilegeAdvice),
       fix: tracker.commandsToExamine)
   }
 
@@ -60,6 +72,13 @@ struct CheckFindings {
 }
 
 extension ClusterConfiguration.Tracker {
+  fileprivate var isSandboxedScript: Bool {
+    if case .script = kind { user == nil } else { false }
+  }
+
+  /// Whether ``commandsToExamine`` runs a script with `setpriv`, as the user of the sandbox.
+  var isExaminedWithSetpriv: Bool { isSandboxedScript && getpwnam("vipd-checks") != nil }
+
   /// Commands that show why a tracker fails. None starts a service: a standby's may have to stay stopped.
   var commandsToExamine: [String] {
     switch kind {
@@ -95,10 +114,8 @@ extension ClusterConfiguration.Tracker {
 
   /// Runs a command as vipd runs the tracker's script: as the user of scripts, if this host has it, or as root.
   private func asUser(_ command: String) -> String {
-    guard let user else {
-      return getpwnam("vipd-checks") == nil
-        ? command : "sudo setpriv --reuid vipd-checks --regid vipd --init-groups \(command)"
-    }
+    if isExaminedWithSetpriv { return "sudo setpriv --reuid vipd-checks --regid vipd --init-groups \(command)" }
+    guard let user else { return command }
     let runsAsRoot = user == "root" || getpwnam(user) == nil
     return runsAsRoot ? command : "sudo -u \(user.shellWord) \(command)"
   }

@@ -68,7 +68,7 @@ struct DaemonFindings: Sendable {
     finding.fix.commands = commands(for: problem)
     if problem.kind == .tracker {
       let keyAdvice = reportedAdvice(for: problem) ?? tracker(of: problem)?.privilegeAdvice
-      finding.fix.advice = Self.trackerAdvice(adding: keyAdvice)
+      finding.fix.advice = Self.trackerAdvice(for: tracker(of: problem), adding: keyAdvice)
     }
     if problem.kind == .notReloaded, problem.fix.advice == nil {
       finding.fix.advice = "correct the file, and run `vipctl reload`"
@@ -215,9 +215,12 @@ struct DaemonFindings: Sendable {
   // MARK: Trackers
 
   /// - Parameter keyAdvice: which of the check's keys may be wrong.
-  static func trackerAdvice(adding keyAdvice: String?) -> String {
-    guard let keyAdvice else { return "repair what it checks, or correct the check in the cluster file" }
-    return "\(keyAdvice); otherwise, repair what it checks"
+  static func trackerAdvice(for tracker: ClusterConfiguration.Tracker?, adding keyAdvice: String?) -> String {
+    let usesSetpriv = tracker?.isExaminedWithSetpriv == true
+    let caveat =
+      usesSetpriv ? " (`setpriv` lacks vipd's sandbox, so the script may pass there and still fail in vipd)" : ""
+    guard let keyAdvice else { return "repair what it checks, or correct the check in the cluster file" + caveat }
+    return "\(keyAdvice); otherwise, repair what it checks" + caveat
   }
 
   private func tracker(of problem: Problem) -> ClusterConfiguration.Tracker? {

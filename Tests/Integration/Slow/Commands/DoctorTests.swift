@@ -1,3 +1,4 @@
+import ProblemTypes
 import TestTraits
 import Testbed
 import Testing
@@ -368,6 +369,40 @@ struct DoctorTests {
       try node.perform("chmod 755 /run/check", "install -m 666 /dev/null /run/users")
       #expect(try doctor.examine("n1", arguments)["tracker"].map(\.subject) == ["port", "site"])
       #expect(try node.shell("cat /run/users").wholeMatch(of: /[1-9]\d*\n/) != nil)
+    }
+  }
+
+  @Test(
+    "One note names the scripts that ran without their sandbox, and the exit status stays 0",
+    arguments: ["", ", root: true", ", user: daemon"])
+  func missingSandbox(key: String) async throws {
+    let script = "script: [/bin/true]\(key)"
+    try await beforeSetUp(ClusterFile(trackers: ["a": script, "b": script, "c": "file: /run"])) { doctor, arguments in
+      let examination = try doctor.examine("n1", arguments)
+      let notes = examination.findings.map(\.text).filter { $0.contains("sandbox") }
+      #expect(notes == (key.isEmpty ? ["a and b ran without the sandbox of vipd's systemd units"] : []))
+      #expect(examination.status.isSuccess, "\(examination)")
+    }
+  }
+
+  @Test("It says beside setpriv that the sandbox is missing, whether or not vipd runs", arguments: [false, true])
+  func setpriv(isRunning: Bool) async throws {
+    let file = ClusterFile(trackers: ["a": "script: [/run/check]", "b": "script: [/run/check], root: true"])
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      try cluster["n1"].addAccounts()
+      try cluster["n1"].install("#!/bin/sh\nexit 1", as: "check")
+      let path = try cluster["n1"].write(cluster.fileText, toRun: "vipd.yaml")
+      if isRunning {
+        try cluster.start("n1")
+        try await cluster.holder(is: "n1")
+      }
+      var findings: [Problem] = []
+      try await cluster.wait(until: "both checks fail") {
+        findings = try cluster.doctor.examine("n1", ["--config", path, "--listen", "0"])["tracker"]
+        return findings.count == 2
+      }
+      #expect(findings.map { $0.fix.commands.joined().contains("setpriv") } == [true, false])
+      #expect(findings.map { $0.fix.advice?.contains("lacks vipd's sandbox") } == [true, false])
     }
   }
 
