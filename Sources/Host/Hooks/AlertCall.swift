@@ -35,15 +35,8 @@ public struct AlertCall: Sendable {
   var environment: [String: String] {
     var environment: [String: String] = [:]
     for (name, value) in values {
-      environment["VIPD_\(name.uppercased())"] = alert.user == nil ? printable(value) : Self.shellSafe(value)
+      environment["VIPD_\(name.uppercased())"] = alert.user == nil ? printable(value) : shellSafe(value)
     }
     return environment
-  }
-
-  /// A text from vipd for a privileged script, which may give it to a shell. Names keep their hyphens, but no word
-  /// begins with one, so none can become an option.
-  private static func shellSafe(_ text: String) -> String {
-    let allowed = text.replacing(";", with: ",").filter { HookCall.isShellSafe($0) || $0 == "-" }
-    return allowed.split(separator: " ").map { word in word.drop { $0 == "-" } }.joined(separator: " ")
   }
 }

@@ -38,12 +38,6 @@ struct HookCall: Sendable {
     ]
   }
 
-  static func isShellSafe(_ character: Character) -> Bool {
-    let isAlphanumeric = character.isLetter || character.isNumber
-    if character.isASCII, isAlphanumeric { return true }
-    return " .,:_".contains(character)
-  }
-
   /// The target's peer; nil unless it is a node's name or an IP address.
   private var validPeer: String? {
     guard let peer = target.peer else { return nil }
@@ -56,7 +50,7 @@ struct HookCall: Sendable {
   /// Texts from vipd are checked, because a script that runs as root may give them to a shell.
   private var invocation: Invocation {
     let isPrivileged = hook.user != nil
-    let reason = printable(target.reason).filter { character in !isPrivileged || Self.isShellSafe(character) }
+    let reason = isPrivileged ? shellSafe(target.reason) : printable(target.reason)
     let peer = validPeer
     // The roles `fault` and `stop` are both the state `initialize`.
     let role = target.role.rawValue

@@ -88,6 +88,7 @@ struct ForgedJobTests {
     let examples: [(job: (Fixture) throws -> Job, output: String)] = [
       ({ .follow($0.target(peer: "n2", reason: "it is down")) }, "n2 it is down\n"),
       ({ .follow($0.target(reason: "$(id)")) }, "id\n"),
+      ({ .follow($0.target(reason: "mgr-01; --force $-x")) }, "mgr-01, force x\n"),
       ({ .follow($0.target(peer: "$(id)")) }, "hook\n"),
       ({ .follow($0.target(node: "$(id)")) }, ""),
       ({ try $0.alert(status: "web-1; $(id) --force") }, "web-1, id force\n"),
