@@ -154,4 +154,16 @@ struct TrackerKindTests {
   func refusals(_ example: Case) {
     #expect(diagnostics(of: example.text) == example.expected)
   }
+
+  @Test(
+    "Only a weight file with a positive weight gets a warning about unhealthy nodes",
+    arguments: [
+      (", holds: weight", ", weight: 2", true), (", holds: weight", ", weight: -20", false),
+      (", holds: weight", ", weight: 0", false), (", holds: weight", "", false), ("", ", weight: 2", false),
+    ])
+  func positiveWeightFile(holds: String, weight: String, warns: Bool) throws {
+    let text = clusterFile(trackers: "trackers:\n  docker: {file: {path: /missing\(holds)}\(weight)}")
+    #expect(try configuration(text).trackers.count == 1)
+    #expect(diagnostics(of: text).contains { $0.contains(/^6:.*warning: .*its number is below 2/) } == warns)
+  }
 }

@@ -77,6 +77,12 @@ struct ClusterChecks {
       if case .http(let check) = tracker.kind, !check.isSecure, !check.verifies {
         diagnostics.warn("'verify' has no effect without https", at: yaml["http"]?["verify"]?.keyPosition)
       }
+      if case .file(let check) = tracker.kind, check.holdsWeight, let weight = tracker.weight, weight > 0 {
+        diagnostics.warn(
+          "'\(tracker.name)' has 'holds: weight' and a positive 'weight', so a node counts as unhealthy while its number is below \(weight)",
+          at: yaml["weight"]?.position, details: ["`vipctl drain` refuses to hand over to such a node"],
+          hint: "leave 'weight' out: the number in the file is added to the priority without it")
+      }
       if let address = virtualAddress(probedBy: tracker) {
         diagnostics.warn(
           "'\(tracker.name)' checks the virtual address \(address), so all nodes get the holder's result, and none is better if that fails",
