@@ -1,7 +1,8 @@
-import Configuration
 import NetworkTypes
 import Testing
 import VRRP
+
+@testable import Configuration
 
 /// The paths in a command, and what the text of a script shows.
 struct ScriptCommandTests {
@@ -129,6 +130,13 @@ struct ScriptCommandTests {
     let report = CheckReport(ClusterFile.parse(text: file, fileName: "f"))
     #expect(report.text().contains("checks the address of n1") == warns)
     #expect(report.exitCode(strict: true) == (warns ? 1 : 0))
+  }
+
+  @Test("Of a 2 MB log, only the lines that mention keepalived reach the regular expressions")
+  func largeLog() {
+    let log = String(repeating: "the service has changed its state\n", count: 60_000) + "  pidof keepalived\n"
+    let candidates = ScriptText.candidates(in: log)
+    #expect(Array(candidates.prefix(2)) == ["pidof keepalived"])
   }
 }
 

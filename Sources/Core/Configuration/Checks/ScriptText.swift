@@ -6,14 +6,18 @@ public struct ScriptText: Sendable {
 
   /// - Parameter text: a script's file, or a command line.
   public init(_ text: String) {
-    // The text may be a large log that the command mentions, for which the regular expressions are too slow.
-    let candidates = text.split(separator: "\n").filter { $0.contains("keepalived") }
-    let commands = candidates.map { line in line.drop(while: \.isWhitespace) }.filter { !$0.hasPrefix("#") }
     // Matches commands such as `systemctl stop keepalived` and `pidof keepalived`.
     let action =
       #/(systemctl|service|init\.d|killall|pkill|kill|pidof|pgrep)\b[^;&|>"']*\bkeepalived(\.service|\.pid)?(\s|$|[;&|)`"'])/#
     let leadingEcho = #/^echo("[^"]*"|'[^']*'|[^;&|"'])*/#
-    linesAboutKeepalived = commands.filter { $0.replacing(leadingEcho, with: "").contains(action) }
+    linesAboutKeepalived = Self.candidates(in: text).filter { $0.replacing(leadingEcho, with: "").contains(action) }
+  }
+
+  /// The lines that mention keepalived, except comments. The text may be a large log that the command names, so the
+  /// slow regular expressions must see only these.
+  static func candidates(in text: String) -> [Substring] {
+    let lines = text.split(separator: "\n").filter { $0.contains("keepalived") }
+    return lines.map { line in line.drop(while: \.isWhitespace) }.filter { !$0.hasPrefix("#") }
   }
 
   /// The first line that stops keepalived, in quotes; nil if there is none. `killall -0` only looks for it.

@@ -51,16 +51,6 @@ struct ScriptExaminationTests {
     }
   }
 
-  @Test("A hook that appends to a large log is examined within the time limit")
-  func largeLog() async throws {
-    try await withFile(ClusterFile(more: ["notify: [/usr/bin/tee, -a, /run/hook.log]"])) { cluster in
-      try cluster["n1"].write(
-        String(repeating: "the service has changed its state\n", count: 60_000), toRun: "hook.log")
-      let check = try cluster.vipctl("check", "--strict", "/run/vipd.yaml", on: "n1")
-      #expect(check.status.isSuccess, "\(check.output)")
-    }
-  }
-
   @Test("If the sandbox hides only an argument, the script may still work")
   func hiddenArgument() async throws {
     let file = ClusterFile(trackers: [
