@@ -13,12 +13,12 @@ struct CheckerHarness {
   let addresses: [VirtualAddress]
   let blueprint: Blueprint
 
-  init(preempt: String = "true") throws {
+  init(preempt: String = "true", more: String = "") throws {
     let scenario = try Scenario(
       text: """
         node a 10.0.0.1
         node b 10.0.0.2
-        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 preempt \(preempt) track t:-150
+        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 preempt \(preempt) track t:-150 \(more)
         client laptop
         """)
     blueprint = scenario.blueprint

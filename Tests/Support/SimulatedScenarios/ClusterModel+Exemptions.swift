@@ -48,16 +48,26 @@ extension ClusterModel {
     let holder = nodes[index]
     let trackers = holder.configuration(of: vrid)?.trackers ?? []
     let down = trackers.map(\.tracker).filter { holder.trackers[$0] == false }
-    guard !down.isEmpty else { return false }
-    let hasRerunPassed = down.contains { holder.runs[$0] == true }
-    if hasRerunPassed { return true }
+    guard comparesChecks(holder, vrid, down: down) else { return false }
+    let stillFailing = down.filter { holder.runs[$0] == false }
+    if stillFailing.isEmpty { return true }
     return bestRivals(of: holder, vrid).contains { standby in
+      // If only some reruns have passed, a standby without a failed check is still better.
+      if stillFailing != down, standby.trackers.values.contains(false) { return true }
       // The limit of 254 can make a standby look healthier, although the same checks are down there.
       if down.allSatisfy({ standby.trackers[$0] == false }) { return true }
       let tolerated = standby.runs.filter { check, hasPassed in !hasPassed && standby.trackers[check] == true }.keys
       let hasSameTrackers = standby.configuration(of: vrid)?.trackers == trackers
       return hasSameTrackers ? tolerated.contains(where: down.contains) : !tolerated.isEmpty
     }
+  }
+
+  /// Whether the holder compares its checks with the standbys' before a failover. It does not if it must leave anyway,
+  /// if a failed tracker is not polled, or beside a plain peer.
+  private func comparesChecks(_ holder: NodeModel, _ vrid: VRID, down: [String]) -> Bool {
+    let mustLeave = holder.drain != nil || effectivePriority(holder, vrid) == nil
+    let areAllPolled = !down.isEmpty && down.allSatisfy { holder.runs[$0] != nil }
+    return !mustLeave && areAllPolled && !nodes.contains { $0.isPlainPeer && $0.isRunning }
   }
 
   private var lastFaultEnd: Instant { max(lastDisturbance, stalledUntil, attackEnd) }

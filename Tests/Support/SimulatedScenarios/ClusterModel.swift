@@ -199,7 +199,11 @@ extension ClusterModel {
 
   private mutating func take(_ incident: ExternalEvent) {
     switch incident {
-    case .start(let name), .startPlain(let name): change(name) { $0.hasPower = true }
+    case .start(let name), .startPlain(let name):
+      change(name) { node in
+        node.hasPower = true
+        node.isPlainPeer = incident == .startPlain(name)
+      }
     case .crash(let name): change(name) { $0.losePower() }
     case .kill(let name):
       if self[name]?.active.isEmpty == false { leaseEnd = time + longestLease }

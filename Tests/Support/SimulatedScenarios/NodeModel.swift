@@ -13,6 +13,8 @@ public struct NodeModel: Sendable {
   public var hasPower = false { didSet { hasBooted = hasBooted || hasPower } }
   private(set) var hasBooted = false
   public var isRunning = false
+  /// Whether another VRRP implementation was started in place of vipd.
+  var isPlainPeer = false
   /// vipd was told to stop, and may still serve until a successor takes over.
   public var isStopping = false
   /// Set while the node is drained. True if the drain is forced.
