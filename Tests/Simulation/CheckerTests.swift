@@ -66,11 +66,13 @@ struct CheckerHarness {
         family: .ipv4, passage: .arrives, isRoutine: false))
   }
 
-  /// What a checker reports for these steps. Each step has its time in seconds.
-  mutating func violations(of checker: some Checker, _ steps: [(Int, [TraceEvent])]) -> [String] {
+  /// What a checker reports for these steps. Each step has its time as a multiple of `unit`.
+  mutating func violations(of checker: some Checker, _ steps: [(Int, [TraceEvent])], unit: Duration = .seconds(1))
+    -> [String]
+  {
     var checker = checker
     return steps.flatMap { time, trace in
-      let step = Step(time: Instant(sinceBoot: .seconds(time)), trace: trace)
+      let step = Step(time: Instant(sinceBoot: unit * time), trace: trace)
       model.take(step)
       return checker.observe(step, model)
     }
@@ -85,6 +87,20 @@ struct CheckerTests {
     var harness = try CheckerHarness()
     let steps = [(0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (60, [])]
     #expect(harness.violations(of: AgreementChecker(), steps) == [])
+  }
+
+  @Test(
+    "An advertisement may be late only after a priority 0, and only within the rate limit of replies",
+    arguments: [(5, 5, true), (5, 6, false), (50, 11, false), (nil, 1, false)] as [(Int?, Int, Bool)])
+  func lateAdvertisement(releaseMilliseconds: Int?, delay: Int, isAllowed: Bool) throws {
+    var harness = try CheckerHarness()
+    let advertisement = [harness.sends("a", priority: 200, to: "b")]
+    var steps = [(0, harness.starts("a") + harness.starts("b")), (3000, harness.rises("a")), (4000, advertisement)]
+    if let releaseMilliseconds {
+      steps.append((4000 + releaseMilliseconds, [harness.sends("b", priority: 0, to: "a")]))
+    }
+    steps.append((5000 + delay, advertisement))
+    #expect(harness.violations(of: AdvertisementChecker(), steps, unit: .milliseconds(1)).isEmpty == isAllowed)
   }
 
   @Test("A lasting demotion is reported, unless the port is still closed", arguments: [true, false])

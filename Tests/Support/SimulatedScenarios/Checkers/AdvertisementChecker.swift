@@ -9,10 +9,15 @@ struct AdvertisementChecker: Checker {
   private(set) var verdicts = 0
   /// When an Active Router last advertised.
   private var last: [Place: Instant] = [:]
+  /// The routers whose last advertisement had priority 0. Their hellos repeat that until their handover ends.
+  private var releasing: Set<Place> = []
+  /// When the last priority 0 of each virtual router has arrived at the latest.
+  private var releaseArrivals: [VRID: Instant] = [:]
   /// The nodes that prepared a handover before this step.
   private var werePreparing: [String] = []
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
+    defer { recordReleases(step, model) }
     let missedAdvertisements = missedAdvertisements(step, model)
     defer { werePreparing = model.nodes.filter { !$0.preparing.isEmpty }.map(\.name) }
     return missedAdvertisements + wrongAdvertisements(step, model)
@@ -33,10 +38,32 @@ struct AdvertisementChecker: Checker {
         let interval = node.configuration(of: place.vrid)?.interval.duration
       else { continue }
       verdicts += 1
-      guard step.time > before + interval else { continue }
+      guard step.time > timerStart(after: before, place.vrid, interval) + interval else { continue }
       violations.append("\(place.node), VRID \(place.vrid): did not advertise for \(step.time - before)")
     }
     return violations
+  }
+
+  /// When Adver_Timer has started at the latest. Another router's priority 0 restarts it (FSM-10), and vipd omits the
+  /// reply if it has sent one within a tenth of the interval, or 10 ms if that is less.
+  private func timerStart(after advertisement: Instant, _ vrid: VRID, _ interval: Duration) -> Instant {
+    guard let arrival = releaseArrivals[vrid], arrival > advertisement else { return advertisement }
+    let rateLimit = min(interval / 10, .milliseconds(10))
+    return min(arrival, advertisement + rateLimit)
+  }
+
+  private mutating func recordReleases(_ step: Step, _ model: ClusterModel) {
+    for event in step.trace {
+      switch event {
+      case .sent(let sending) where sending.advertisement.priority == .releasing:
+        releasing.insert(Place(node: sending.sender, vrid: sending.advertisement.vrid))
+        releaseArrivals[sending.advertisement.vrid] = step.time + model.worstLatency
+      case .sent(let sending): releasing.remove(Place(node: sending.sender, vrid: sending.advertisement.vrid))
+      case .handover(let node, let vrid, _) where releasing.contains(Place(node: node, vrid: vrid)):
+        releaseArrivals[vrid] = step.time + model.worstLatency
+      default: break
+      }
+    }
   }
 
   private func wrongAdvertisements(_ step: Step, _ model: ClusterModel) -> [String] {
