@@ -53,8 +53,7 @@ struct AddressChecker: Checker {
         var installed = node.installed[vrid] ?? []
         let isActive = node.active[vrid] != nil
         let configuration = node.configuration(of: vrid) ?? node.removed.first { $0.vrid == vrid }
-        let linked = configuration?.addresses.filter { $0.interface == nil || model.hasLink(node, on: $0.interface) }
-        let due = isActive ? Set(linked ?? []) : []
+        let due = isActive ? dueAddresses(among: configuration?.addresses ?? [], on: node, model) : []
         if isActive && !node.isRunning && !node.isStopping {
           violations.append("\(node.name) is not running, but is Active for VRID \(vrid)")
         }
@@ -73,6 +72,14 @@ struct AddressChecker: Checker {
       }
     }
     return violations
+  }
+
+  /// The addresses that an Active node must have. A lost link is no excuse for being Active without any.
+  private func dueAddresses(among all: [VirtualAddress], on node: NodeModel, _ model: ClusterModel) -> Set<
+    VirtualAddress
+  > {
+    let linked = all.filter { $0.interface == nil || model.hasLink(node, on: $0.interface) }
+    return Set(linked.isEmpty ? all : linked)
   }
 
   private func text(_ addresses: Set<VirtualAddress>) -> String {
