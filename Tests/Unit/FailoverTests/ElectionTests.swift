@@ -260,6 +260,19 @@ struct ElectionTests {
     #expect(harness.role == role)
   }
 
+  @Test(
+    "One-way-link rule: a holder does not yield to one that asks it to take over",
+    arguments: [(.takeOver, .active), (.prepare, .backup), (.none, .backup)] as [(Hello.Request, StateName)])
+  func lateAcknowledgment(request: Hello.Request, role: StateName) {
+    var harness = Harness(as: .active)
+    _ = harness.hello(50, at: 1300) { member in
+      member.report.isHolder = true
+      member.report.request = request
+      member.confirmedAt = time(900)
+    }
+    #expect(harness.role == role)
+  }
+
   @Test("Lease-wait rule: a Backup waits for the probe")
   func waiting() {
     var harness = Harness(as: .backup)

@@ -21,7 +21,7 @@ import VRRP
 ///   three steps: in the prepare step, the successor confirms that it is ready; in the transfer step, it installs the
 ///   addresses; in the release step, the old holder removes them.
 /// - One-way-link rule: if a second holder does not receive this holder's packets, it will never yield. So this holder
-///   yields, provided that the other one can serve equally well.
+///   yields, provided that the other one can serve equally well, and is not handing over to it.
 /// - Lease-wait rule: a standby delays its takeover while a silent holder's kernel still replies for the addresses.
 /// - Shared-silence rule: standbys that know no holder start their timers from the same moment, so that the best one
 ///   wins, and not the one that started first.
@@ -595,6 +595,9 @@ extension Election {
     let theirs = member.report.fitness
     let memberMayLose = member.isActive && theirs.priority <= stateMachine.priority.rawValue
     guard memberMayLose, stateMachine.priority != .addressOwner else { return false }
+    // A member that is handing over to this node has just heard it, so its acknowledgment is probably only late. It is
+    // about to step down, and no holder would remain if this node yielded too.
+    guard member.report.request != .takeOver else { return false }
     let missesThisNode = !member.report.namesReceiver || member.hasMissedAll(since: max(since, member.roleSince))
     let servesAsWell = member.hearing == .members && !conditions.fitness.rescues(from: theirs)
     return missesThisNode && servesAsWell
