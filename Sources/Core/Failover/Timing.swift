@@ -31,7 +31,7 @@ public enum Timing {
   /// The time within which a member replies to a request, even on a busy host.
   static let maxResponseTime = Duration.milliseconds(150)
   /// The maximum age of a hello whose request to take over, or to pin, is still obeyed. Older requests may be outdated,
-  /// and the sender repeats a valid one in each hello.
+  /// and the sender repeats a valid one in each hello. ``MemberState/maxTakeoverRequestAge`` has the one exception.
   static let maxRequestAge = PeerTiming.helloInterval
   /// How long a former holder keeps reporting in its hellos that it has yielded, if a member does not confirm that.
   static let maxFarewell = Duration.seconds(10)
@@ -50,7 +50,8 @@ public enum Timing {
   /// How long two nodes may both be Active before the status and the history show a split brain. A shorter overlap is
   /// part of every handover.
   static let maxOverlap = Duration.seconds(1)
-  /// The timeout of the prepare step in an urgent handover. It allows for a hello, its repetition, and the response.
+  /// The timeout of the prepare step in the first attempt of an urgent handover. It allows for a hello, its repetition,
+  /// and the response.
   static let urgentReadinessTimeout = Duration.milliseconds(500)
   /// The longest that a holder waits for a successor after advertising priority 0. It is less than the 10 s after which
   /// Docker kills a stopping container.

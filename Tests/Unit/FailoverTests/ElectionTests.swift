@@ -176,6 +176,43 @@ struct ElectionTests {
     #expect(harness.election.request(to: address("low")) == .prepare)
   }
 
+  @Test(
+    "Handover rule: a retry waits 2.5 s for each candidate, but only 0.5 s for one that it asks after a stop",
+    arguments: [(false, 8200), (true, 6200)])
+  func retryTimeout(stops: Bool, end: Int) {
+    var harness = leavingHolder(priority: 50, because: nil)
+    func advance(to now: Int) -> Handover.Step? {
+      _ = harness.hello(90, at: now)
+      _ = harness.hello(80, from: "low", at: now)
+      _ = harness.update(at: now)
+      return harness.election.phase.handover?.step
+    }
+    #expect(advance(to: 1700) == .preparing(since: time(1700), until: time(2200)))
+    #expect(advance(to: 2200) == nil)
+    #expect(advance(to: 3200) == .preparing(since: time(3200), until: time(5700)))
+    if stops { harness.conditions.fitness = .absent }
+    #expect(advance(to: 4500) == .preparing(since: time(3200), until: time(5700)))
+    #expect(advance(to: 5700) == .preparing(since: time(5700), until: time(end)))
+  }
+
+  @Test(
+    "Handover rule: a late request counts only in an unhealthy holder's retry, and while that holder is alive",
+    arguments: [
+      (.notReady, 120, 2400, .active), (.noTakeover, 120, 1200, .active), (.notReady, 120, 2500, .backup),
+      (.notReady, 0, 1200, .backup), (.betterNode, 120, 1200, .backup), (nil, 120, 1200, .backup),
+      (nil, 0, 900, .active),
+    ] as [(HandoverObstacle?, UInt8, Int, StateName)])
+  func lateRequest(obstacle: HandoverObstacle?, penalty: UInt8, age: Int, role: StateName) {
+    var harness = Harness(as: .backup)
+    _ = harness.hello(80, penalty: penalty, at: 3000) { member in
+      member.time = time(3000 - age)
+      member.report.isHolder = true
+      member.report.request = .takeOver
+      member.report.succession.obstacles[AddressDigest(address("low"))] = obstacle
+    }
+    #expect(harness.role == role)
+  }
+
   @Test("Handover rule: a drain is aborted if the successor is not ready")
   func drainWithUnreadySuccessor() {
     var harness = leavingHolder(priority: 1, because: .drained(isForced: false))

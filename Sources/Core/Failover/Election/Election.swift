@@ -411,8 +411,13 @@ extension Election {
     }
   }
 
+  /// The prepare step. An urgent handover gives up early, so that a stuck successor does not delay the next candidate.
+  /// Its retry waits longer, because the network may just be slow, unless this node has to leave anyway.
   private func firstStep(with successor: Successor, at now: Instant) -> Handover.Step {
-    let timeout = isUrgent(for: successor, at: now) ? Timing.urgentReadinessTimeout : Timing.handoverStepTimeout
+    let isRetry = phase.tenure?.backoff != nil
+    let allowsForSlowNetwork = isRetry && leavingFitness.participates
+    let givesUpEarly = isUrgent(for: successor, at: now) && !allowsForSlowNetwork
+    let timeout = givesUpEarly ? Timing.urgentReadinessTimeout : Timing.handoverStepTimeout
     return .preparing(since: now, until: now + timeout)
   }
 
@@ -576,7 +581,7 @@ extension Election {
   /// Whether this standby obeys a holder's request to take over, in the transfer step of a handover. It declines if
   /// another node is already Active too, because there would then be three holders.
   private func acceptsRequest(of holder: MemberState, at now: Instant) -> Bool {
-    guard holder.report.request == .takeOver, now - holder.time < Timing.maxRequestAge else { return false }
+    guard holder.report.request == .takeOver, now - holder.time < holder.maxTakeoverRequestAge else { return false }
     let others = conditions.members.filter { $0.address != holder.address && $0.isAlive(at: now) }
     let isContested = others.contains { $0.isActive && !$0.seemsDeaf }
     return !isContested && !followsPlainPeer && conditions.fitness.shouldReplace(holder.report.fitness)

@@ -47,6 +47,13 @@ public struct MemberState: Sendable {
   /// Whether the member is the holder, and has not announced with priority 0 that it is leaving.
   var isActive: Bool { report.isHolder && report.fitness.participates }
 
+  /// For how long a successor obeys this holder's request to take over. If an unhealthy holder retries a handover, the
+  /// network may just be slow, so the request counts for as long as the holder is alive.
+  var maxTakeoverRequestAge: Duration {
+    let isRetry = report.succession.obstacles.values.contains(where: \.isFailure)
+    return isRetry && !report.fitness.isHealthy ? PeerTiming.peerTimeout : Timing.maxRequestAge
+  }
+
   /// Whether the member appears to be demoted, and to have no other fault.
   ///
   /// Hellos do not say why a priority is low, so this looks for the exact penalty of a demotion. A failed check costs
