@@ -4,16 +4,21 @@ import RouterTypes
 import VRRP
 
 /// Another VRRP implementation, such as keepalived: the RFC's state machine, without hellos, probes, leases, or a
-/// preemption delay. It runs one virtual router with IPv4 addresses on the VRRP network.
+/// preemption delay. It runs one virtual router with IPv4 addresses.
 struct PlainPeer: Sendable {
   let configuration: VirtualRouterConfiguration
+  let places: [AddressPlacement]
   private var router: VirtualRouter
   /// The sender of the last advertisement. It only explains transitions in the trace.
   private var lastHeard: ActiveRouter?
 
-  init(_ configurations: [VirtualRouterConfiguration]) {
+  init(_ configurations: [VirtualRouterConfiguration], interfaces: [NetworkInterface]) {
     precondition(configurations.flatMap(\.families).map(\.family) == [.ipv4], "a plain peer runs one IPv4 router")
     configuration = configurations[0]
+    places = configuration.addresses.map { virtual in
+      let interface = interfaces.first { virtual.address.sharesNetwork(with: $0.configuredAddresses) }
+      return AddressPlacement(address: virtual.address, interfaceIndex: interface?.index ?? 1)
+    }
     let parameters = VirtualRouter.Parameters(
       version: configuration.version, primaryAddress: configuration.families[0].primaryAddress,
       interval: configuration.interval)
@@ -21,10 +26,6 @@ struct PlainPeer: Sendable {
   }
 
   var deadline: Instant? { router.deadline }
-
-  var places: [AddressPlacement] {
-    configuration.addresses.map { AddressPlacement(address: $0.address, interfaceIndex: 1) }
-  }
 
   /// Adds the negative weights of the failed checks to the priority, and the positive weights of the others.
   mutating func updatePriority(trackers: [String: Bool]) {

@@ -61,10 +61,10 @@ extension Simulation {
     if !installed.isEmpty { trace.append(.installed(hosts[node].name, vrid, installed)) }
   }
 
-  /// The address as vipd's file defines it.
+  /// The address as the daemon's file defines it.
   private func address(at place: AddressPlacement, _ vrid: VRID, on node: Int) -> VirtualAddress {
-    let named = hosts[node].vipd?.routers[vrid]?.configuration.addresses
-    return named?.first { $0.address.ip == place.address.ip } ?? VirtualAddress(place.address)
+    let configuration = hosts[node].vipd?.routers[vrid]?.configuration ?? hosts[node].plainPeer?.configuration
+    return configuration?.addresses.first { $0.address.ip == place.address.ip } ?? VirtualAddress(place.address)
   }
 
   mutating func release(_ places: [AddressPlacement], of vrid: VRID, on node: Int) {

@@ -12,7 +12,7 @@ extension Simulation {
     precondition(hosts[node].vipd == nil, "\(hosts[node].name) still runs vipd")
     let configurations = hosts[node].configurations
     hosts[node].hasPower = true
-    hosts[node].plainPeer = PlainPeer(configurations)
+    hosts[node].plainPeer = PlainPeer(configurations, interfaces: hosts[node].interfaces)
     trace.append(.noticed(hosts[node].name, .started(configurations)))
     for tracker in configurations.trackerNames {
       handToPlainPeer(.tracker(tracker, isUp: hosts[node].trackers[tracker] ?? true), on: node)

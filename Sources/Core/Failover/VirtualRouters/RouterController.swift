@@ -334,7 +334,9 @@ extension RouterController {
     }
     // A holder on probation may be about to yield, and must not draw the real holder's clients here first.
     let isOnProbation = participation.probation.end != nil
-    if !isOnProbation { heldAddresses.repeatLostAnnouncements(at: now) }
+    // In a handover, a port's first packet may be the successor's announcement, which must remain the last one.
+    let isHandingOver = election.phase.handover != nil
+    if !isOnProbation, !isHandingOver { heldAddresses.repeatLostAnnouncements(at: now) }
   }
 
   /// Announces the addresses, and runs the hooks again. When the kernel removes an address, it also removes what
