@@ -7,7 +7,6 @@ import SystemPackage
 import TextOutput
 
 extension ClusterFile {
-  private static let standardInputPath = "-"
   /// The number of bytes that one read asks for.
   private static let chunkSize = 65_536
 

@@ -1,3 +1,4 @@
+import Glibc
 import HostTools
 import TestTraits
 import Testing
@@ -33,5 +34,39 @@ struct FileTrustTests {
       ScriptValidation([script], user: user).refusal(for: Account(named: user))
     }
     #expect((refusal == nil) == isTrusted, "\(refusal ?? "not refused")")
+  }
+
+  @Test(
+    "A directory's name does not hide its owner", arguments: [#"\314\201\377"#, #"\314\201"#, #"\377"#],
+    ["root", "daemon"])
+  func unusualName(bytes: String, owner: String) throws {
+    let directory = try TemporaryDirectory()
+    let commands = "name=$PWD/$(printf '\(bytes)'); install -d -o \(owner) $name; : >$name/file; ln -s $name/file link"
+    try TestProcess("/bin/sh", ["-ec", "cd \(directory.path); \(commands)"]).wait()
+    let problem = withExtendedLifetime(directory) { FileTrust().problem(with: "\(directory.path)/link") }
+    #expect((problem == nil) == (owner == "root"))
+  }
+
+  @Test("A script's argument is examined even if a combining mark follows its only slash")
+  func combiningMarkInArgument() {
+    let validation = ScriptValidation(["/bin/sh", "tmp/\u{301}missing"], user: "root")
+    #expect(validation.refusal(for: Account(named: "root"))?.contains("other users could create it") == true)
+  }
+
+  @Test(
+    "An open file is trusted only if its path still leads to it",
+    arguments: [
+      ("true", true), ("mv a b; ln -s b a", true), ("rm -r a", false), ("mv a b; touch a", false),
+      ("mv a b; cp -r b a", false),
+    ])
+  func replacedPath(change: String, isTrusted: Bool) throws {
+    let directory = try TemporaryDirectory()
+    mkdir("\(directory.path)/a", 0o755)
+    let path = try directory.file("a/file")
+    var opened = stat()
+    try #require(stat(path, &opened) == 0)
+    try TestProcess("/bin/sh", ["-ec", "cd \(directory.path); \(change)"]).wait()
+    let problem = withExtendedLifetime(directory) { FileTrust().problem(with: path, opened: opened) }
+    #expect((problem == nil) == isTrusted)
   }
 }

@@ -19,7 +19,7 @@ public struct ScriptCommand: Sendable, Hashable {
   public var paths: [String] {
     var candidates = words
     if let firstWord = shellLine?.split(whereSeparator: Self.endsWord).first { candidates.append(String(firstWord)) }
-    let paths = candidates.filter { $0.contains("/") }
+    let paths = candidates.filter { $0.unicodeScalars.contains("/") }
     return paths.map { path in path.hasPrefix("/") ? path : "/" + path }
   }
 

@@ -7,6 +7,8 @@ import TextOutput
 public enum ClusterFile {
   /// The file that vipd reads by default.
   public static let standardPath = "/etc/vipd/vipd.yaml"
+  /// The path that stands for standard input.
+  public static let standardInputPath = "-"
   /// The size limit of a file, in bytes. A larger file is an error.
   public static let maxSize = YAMLParser.maxBytes
 

@@ -47,7 +47,7 @@ public struct ScriptValidation: Sendable {
 
   /// Why the script's helper would not obey the cluster file at `path`. vipd-root needs one that only root can change.
   public func problem(withClusterFile path: String) -> String? {
-    user == nil ? nil : FileTrust().problem(with: path)
+    user == nil || path == ClusterFile.standardInputPath ? nil : FileTrust().problem(with: path)
   }
 
   /// What to change in a script that was written for keepalived; nil if nothing.
@@ -96,10 +96,10 @@ public struct ScriptValidation: Sendable {
   public func refusal(for account: Account?) -> String? {
     guard let user else { return nil }
     guard let account else { return "user \(user): this host has no such user" }
-    let trust = FileTrust(of: account)
+    let trust = FileTrust(forScriptOf: account)
     // A path that is missing now counts too, because its directory's owner could create it before the script runs.
     let paths = ScriptCommand(command).paths + ScriptCommand(interpreterLine(of: command[0])).paths
-    return paths.lazy.map(Self.pathToExamine).compactMap(trust.problem).first
+    return paths.lazy.map(Self.pathToExamine).compactMap { trust.problem(with: $0) }.first
   }
 
   /// `path`, or its directory if it is a device or a socket. Everyone may write to /dev/null or to a socket, but that
@@ -109,8 +109,8 @@ public struct ScriptValidation: Sendable {
     let isSpecial = lstat(path, &file) == 0 && [S_IFCHR, S_IFBLK, S_IFSOCK].contains(file.st_mode & S_IFMT)
     // These are links to the descriptors of whichever process asks.
     let isOwnDescriptor = ["/dev/stdin", "/dev/stdout", "/dev/stderr"].contains(path)
-    guard isSpecial || isOwnDescriptor, let lastSlash = path.lastIndex(of: "/") else { return path }
-    return String(path[...lastSlash])
+    guard isSpecial || isOwnDescriptor, let lastSlash = path.unicodeScalars.lastIndex(of: "/") else { return path }
+    return String(path.unicodeScalars[...lastSlash])
   }
 
   /// Why the program would not start. Only root can find out what another user may do.
