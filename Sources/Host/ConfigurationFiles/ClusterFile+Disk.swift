@@ -19,16 +19,19 @@ extension ClusterFile {
     return parse(bytes: try bytes(ofFileAt: path), fileName: fileName, localOnly: localOnly, programs: programs)
   }
 
-  /// A file's text, to show or change its lines.
-  public static func text(ofFileAt path: String) throws(UnreadableFile) -> String {
-    String(decoding: try bytes(ofFileAt: path), as: UTF8.self)
-  }
-
   /// A file's contents, for ``parse(bytes:fileName:managers:localOnly:)``.
-  public static func bytes(ofFileAt path: String) throws(UnreadableFile) -> [UInt8] {
+  ///
+  /// - Parameter examine: gets the file's status while it is open, so that no other file can have its inode number.
+  public static func bytes(ofFileAt path: String, examine: (stat) -> Void = { _ in }) throws(UnreadableFile) -> [UInt8]
+  {
     let file = try open(path)
     defer { try? file.close() }
-    if path != standardInputPath { try prepareForReading(file, path: path) }
+    var status = stat()
+    guard fstat(file.rawValue, &status) == 0 else {
+      throw UnreadableFile(path: path, doing: "examine", Errno(rawValue: errno))
+    }
+    if path != standardInputPath { try prepareForReading(file, status, path: path) }
+    examine(status)
     do {
       return try readUpToLimit(file)
     } catch {
@@ -48,11 +51,7 @@ extension ClusterFile {
   }
 
   /// Requires a regular file or a pipe, such as a shell's `<(…)`, and makes reads from it block.
-  private static func prepareForReading(_ file: FileDescriptor, path: String) throws(UnreadableFile) {
-    var status = stat()
-    guard fstat(file.rawValue, &status) == 0 else {
-      throw UnreadableFile(path: path, doing: "examine", Errno(rawValue: errno))
-    }
+  private static func prepareForReading(_ file: FileDescriptor, _ status: stat, path: String) throws(UnreadableFile) {
     switch status.st_mode & S_IFMT {
     case S_IFREG, S_IFIFO: _ = fcntl(file.rawValue, F_SETFL, 0)
     case S_IFDIR: throw UnreadableFile(path: path, reason: "is a directory (add the name of the cluster file)")

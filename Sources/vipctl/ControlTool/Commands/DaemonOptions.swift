@@ -30,13 +30,14 @@ struct DaemonOptions: ParsableArguments {
     try timeout.require(atLeast: .milliseconds(1), for: "--timeout")
   }
 
-  var client: ControlClient { client(for: ClusterFile.standardPath) }
+  var client: ControlClient {
+    client(socketOfFile: try? ClusterFile.load(path: ClusterFile.standardPath).controlSocket)
+  }
 
-  /// - Parameter file: the cluster file whose `control.socket` applies if no option names one.
-  func client(for file: String) -> ControlClient {
-    var socketOfFile: String? { try? ClusterFile.load(path: file).controlSocket }
+  /// - Parameter socketOfFile: the cluster file's `control.socket`, which applies if no option names one.
+  func client(socketOfFile: @autoclosure () -> String?) -> ControlClient {
     let endpoint =
-      url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? socketOfFile ?? Self.standardSocket)
+      url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? socketOfFile() ?? Self.standardSocket)
     return ControlClient(endpoint: endpoint, timeout: timeout.duration)
   }
 }

@@ -3,6 +3,7 @@ import Configuration
 import ConfigurationFiles
 import Doctor
 import Glibc
+import HealthChecks
 import HostTools
 import NetworkTypes
 import ProblemTypes
@@ -17,7 +18,7 @@ struct DoctorCommand: AsyncParsableCommand {
     discussion: """
       Checks capabilities, kernel settings, networkd and NetworkManager. Listens on the network for other routers with the cluster's \
       VRIDs, and for peers with different settings. Queries vipd, if it is running, for the state of the other nodes. \
-      If vipd is not running, this command runs each health check once, including your scripts. It changes nothing itself, except that the interface is promiscuous while it listens. \
+      If vipd is not running, this command runs each health check once, including your scripts. As root, it does so only if no other user can change the cluster file. It changes nothing itself, except that the interface is promiscuous while it listens. \
       Some checks need root.
 
       Exit codes: 0 no problem found, though there may be notes; 1 the checks failed; 2 something may fail (warnings); \
@@ -49,10 +50,17 @@ struct DoctorCommand: AsyncParsableCommand {
   @OptionGroup var color: ColorOptions
   @OptionGroup var daemon: DaemonOptions
 
+  private typealias ParsedFile = (outcome: ClusterFile.Outcome, trustProblem: String?)
+  private typealias Reading = Result<ParsedFile, UnreadableFile>
+
   func run() async throws {
-    let (status, daemonFindings) = await requestStatus()
-    let path = config ?? status?.configuration?.file ?? ClusterFile.standardPath
-    var findings = daemonFindings + (try await examine(path, status))
+    let namedPath = config ?? ClusterFile.standardPath
+    let namedFile = Self.read(namedPath)
+    let (status, daemonFindings) = await requestStatus(socketOfFile: try? namedFile.get().outcome.controlSocket)
+    let path = config ?? status?.configuration?.file ?? namedPath
+    // A pipe can be read only once.
+    let file = path == namedPath ? namedFile : Self.read(path)
+    var findings = daemonFindings + (await examine(file, at: path, status))
     if KeyLocation.isInImage {
       // Docker's published ports listen on all addresses, and need no ip_nonlocal_bind.
       findings.removeAll { $0.kind == .nonlocalBind }
@@ -64,10 +72,22 @@ struct DoctorCommand: AsyncParsableCommand {
     if findings.exitCode != 0 { throw ExitCode(findings.exitCode) }
   }
 
+  /// Reads and parses a cluster file. As root, also finds out whether another user can have written it.
+  private static func read(_ path: String) -> Reading {
+    Reading { () throws(UnreadableFile) in
+      var trustProblem: String?
+      let bytes = try ClusterFile.bytes(ofFileAt: path) { opened in
+        if geteuid() == 0 { trustProblem = FileTrust().problem(with: path, opened: opened) }
+      }
+      let outcome = ClusterFile.parse(bytes: bytes, fileName: path, localOnly: HostInterface.all().localOnlyAddresses)
+      return (outcome, trustProblem)
+    }
+  }
+
   /// The running vipd's status, or a finding if vipd does not respond. It is not a problem if vipd does not run.
-  private func requestStatus() async -> (NodeStatus?, [Problem]) {
+  private func requestStatus(socketOfFile: String?) async -> (NodeStatus?, [Problem]) {
     do throws(ClientFailure) {
-      return (try await daemon.client(for: config ?? ClusterFile.standardPath).status(), [])
+      return (try await daemon.client(socketOfFile: socketOfFile).status(), [])
     } catch {
       let finding: Problem? =
         switch error {
@@ -87,13 +107,13 @@ struct DoctorCommand: AsyncParsableCommand {
   }
 
   /// The findings about this host; a single one if the cluster file at `path` cannot be used.
-  private func examine(_ path: String, _ status: NodeStatus?) async throws -> [Problem] {
+  private func examine(_ reading: Reading, at path: String, _ status: NodeStatus?) async -> [Problem] {
     func unusable(_ seen: String, why: String, fix: String?) -> [Problem] {
       [Problem(.clusterFile, .error, path, seen: seen, why: why, fix: [fix].compactMap(\.self))]
     }
-    let text: String
+    let parsed: ParsedFile
     do {
-      text = try ClusterFile.text(ofFileAt: path)
+      parsed = try reading.get()
     } catch {
       return unusable(
         "it cannot be read: \(error)",
@@ -101,7 +121,7 @@ struct DoctorCommand: AsyncParsableCommand {
         fix: Self.fix(forUnreadable: path))
     }
     let interfaces = HostInterface.all()
-    let outcome = ClusterFile.parse(bytes: Array(text.utf8), fileName: path, localOnly: interfaces.localOnlyAddresses)
+    let outcome = parsed.outcome
     guard let configuration = outcome.configuration else {
       let first = outcome.diagnostics.first { $0.severity == .error }
       return unusable(
@@ -115,10 +135,10 @@ struct DoctorCommand: AsyncParsableCommand {
       return unusable(
         "\(error)", why: "vipd does not start on a host that is not in its cluster file", fix: "ip -brief address")
     }
+    let file = DoctorContext.File(
+      path: path, digest: outcome.digest, warnings: outcome.diagnostics, trustProblem: parsed.trustProblem)
     let context = DoctorContext(
-      configuration: configuration,
-      file: DoctorContext.File(path: path, digest: outcome.digest, warnings: outcome.diagnostics), node: ownNode,
-      interfaces: interfaces, status: status)
+      configuration: configuration, file: file, node: ownNode, interfaces: interfaces, status: status)
     return await runDoctor(in: context)
   }
 

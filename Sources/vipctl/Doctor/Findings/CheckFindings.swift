@@ -16,6 +16,7 @@ struct CheckFindings {
   /// - Parameter known: the findings so far. A script is not run if they say that vipd refuses it, that it may stop
   ///   keepalived, or that it was not examined.
   func findings(after known: [Problem]) async -> [Problem] {
+    if let problem = context.file.trustProblem { return hasChecksToTry ? [untrustedFileNote(because: problem)] : [] }
     guard context.status == nil else { return [] }
     let rejected = known.filter { [.tracker, .keepalived].contains($0.kind) && $0.severity != .note }
     let skipped = known.filter { $0.kind == .notChecked }
@@ -35,6 +36,19 @@ struct CheckFindings {
     }
     if !ranWithoutSandbox.isEmpty { findings.append(sandboxNote(for: ranWithoutSandbox)) }
     return findings
+  }
+
+  /// Whether the doctor would run a check of a trusted file, or ask Docker about a check's container.
+  private var hasChecksToTry: Bool {
+    for case .docker(let check) in context.trackers.map(\.kind) where check.container != nil { return true }
+    return context.status == nil && !context.trackers.isEmpty
+  }
+
+  private func untrustedFileNote(because problem: String) -> Problem {
+    Problem(
+      .notChecked, .note, "health checks", seen: "the doctor has run none of this file's checks: \(problem)",
+      why: "whoever can change the cluster file could use its checks to become root",
+      advice: "to have them run, make a copy that only root can change, review it, and pass it with --config", fix: [])
   }
 
   private func sandboxNote(for trackers: [String]) -> Problem {

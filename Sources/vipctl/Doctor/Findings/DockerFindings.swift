@@ -19,7 +19,7 @@ extension DockerFacts {
   /// reports its failure itself.
   public init(for context: DoctorContext, timeout: Duration) async {
     for case .docker(let check) in context.trackers.map(\.kind).uniqued {
-      guard let name = check.container else { continue }
+      guard let name = check.container, context.file.trustProblem == nil else { continue }
       let time = await Engine(socket: check.socket, timeout: timeout).detectionTime(ofContainer: name)
       if let time { detectionTimes.append(time) }
     }

@@ -16,11 +16,14 @@ public struct DoctorContext: Sendable {
     /// The digest of the file's content, from `ClusterFile.Outcome`.
     var digest: String
     var warnings: [Diagnostic]
+    /// Why root must neither run this file's checks nor ask their sockets; nil if it may, or the doctor is not root.
+    var trustProblem: String?
 
-    public init(path: String, digest: String, warnings: [Diagnostic] = []) {
+    public init(path: String, digest: String, warnings: [Diagnostic] = [], trustProblem: String? = nil) {
       self.path = path
       self.digest = digest
       self.warnings = warnings
+      self.trustProblem = trustProblem
     }
   }
 

@@ -1,4 +1,5 @@
 import HostTools
+import ProblemTypes
 import Status
 import TestTraits
 import Testbed
@@ -37,6 +38,86 @@ struct ChosenPathTests {
       try await cluster.wait(until: "the check has run") { try cluster.tracker("check", on: "n1").checks ?? 0 >= 5 }
       #expect(try cluster.tracker("check", on: "n1").detail.contains("not a regular file"))
       #expect(writer.isRunning, "a reader would have woken it")
+    }
+  }
+
+  /// Each check leaves a line in /run/trace.
+  private static let tracedFile = ClusterFile(trackers: [
+    "root": "script: 'echo root >>/run/trace', shell: true, root: true, timeout: 30s",
+    "script": "script: 'echo script >>/run/trace', shell: true, timeout: 30s",
+    "http": "http: {url: 'http://localhost/http', socket: /run/root.sock, method: DELETE}, timeout: 30s",
+    "docker": "docker: {container: proxy, socket: /run/root.sock}, timeout: 30s",
+  ])
+
+  private static let tracingServer = #"""
+    import socketserver
+    class Handler(socketserver.StreamRequestHandler):
+        def handle(self):
+            with open("/run/trace", "ab") as trace: trace.write(self.rfile.readline())
+    server = socketserver.UnixStreamServer("/run/root.sock", Handler)
+    print("ready", flush=True)
+    server.serve_forever()
+    """#
+
+  /// Runs the doctor at the end of a line for the shell, which begins in /run.
+  private func examine(_ file: String, after line: String, in cluster: Cluster) throws -> DoctorTestbed.Examination {
+    try DoctorTestbed(testbed: cluster.testbed)
+      .examine("n1", ["--config", file, "--listen", "0"], as: ["sh", "-ec", "cd /run; \(line) \"$@\"", "sh"])
+  }
+
+  @Test("As root, the doctor runs the checks of a file only if no other user can have written it")
+  func untrustedFile() async throws {
+    let untrusted = [
+      ("cd user;", "vipd.yaml"),
+      ("mkdir user/gone; cd user/gone; rmdir ../gone;", "../vipd.yaml"),
+      (#"name=shared/$(printf '\314\201\377'); cp -a user $name; cd $name;"#, "vipd.yaml"),
+      ("cp -a user/vipd.yaml gone; exec 3<gone; rm gone;", "/dev/fd/3"),
+      ("cat vipd.yaml |", "/dev/stdin"), ("cat vipd.yaml |", "-"),
+    ]
+    let trusted = [("", "vipd.yaml"), ("cd /;", "run/vipd.yaml"), ("cd shared; ln -s ../vipd.yaml link;", "link")]
+    try await Cluster.with(Self.tracedFile, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      let node = cluster["n1"]
+      try node.write(cluster.fileText, toRun: "vipd.yaml")
+      try node.perform(
+        "cd /run", "install -m 666 /dev/null trace", "mkdir -m 1777 shared", "mkdir user", "cp vipd.yaml user",
+        "chown -R daemon user")
+      let server = try node.spawn("/usr/bin/python3", ["-c", Self.tracingServer])
+      try await cluster.wait(until: "the server listens") { server.log.contains("ready") }
+      for (line, file) in untrusted {
+        let findings = try examine(file, after: line, in: cluster).findings
+        #expect(findings.filter { $0.subject == "health checks" }.map(\.severity) == [.note], "\(line)")
+        #expect(try node.shell("cat /run/trace; : >/run/trace") == "", "\(line)")
+      }
+      for (line, file) in trusted {
+        #expect(try !examine(file, after: line, in: cluster).findings.contains { $0.subject == "health checks" })
+        let trace = try node.shell("cat /run/trace; : >/run/trace")
+        #expect(["root\n", "script\n", "DELETE /http", "/containers/"].allSatisfy(trace.contains), "\(line) \(trace)")
+      }
+    }
+  }
+
+  @Test("The root helper refuses a relative cluster file if its working directory is gone")
+  func removedWorkingDirectory() async throws {
+    let file = ClusterFile(trackers: ["check": "script: [/bin/true], root: true"])
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      try cluster["n1"].write(cluster.fileText, toRun: "user/vipd.yaml")
+      let line = "cd /run/user; chown -R daemon .; mkdir gone; cd gone; rmdir ../gone; exec $0 --config ../vipd.yaml"
+      try cluster["n1"].spawn("sh", ["-ec", line, Programs.beside("vipd")])
+      try await cluster.awaitStatus(on: "n1", saying: "cannot find out who can change it")
+    }
+  }
+
+  @Test("The doctor runs no script of a file that the listener at --url has named")
+  func fileFromURL() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 1), services: false) { cluster in
+      try await cluster.awaitStatus(on: "n1", saying: "ingress")
+      try cluster["n1"].perform("install -m 666 /dev/null /run/trace")
+      // vipd does not reload this file, and only names it.
+      try cluster.write(Self.tracedFile)
+      let doctor = try cluster.vipctl(
+        "doctor", "--url", "http://127.0.0.1", "--timeout", "30s", "--listen", "0", on: "n1")
+      #expect(doctor.output.contains("/run/rehearsal/vipd.yaml: "))
+      #expect(try cluster["n1"].shell("cat /run/trace") == "")
     }
   }
 }
