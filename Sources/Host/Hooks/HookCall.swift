@@ -24,7 +24,7 @@ struct HookCall: Sendable {
       return await Webhook(request, on: NodeName(target.node), values: placeholders).send(within: router.timeout)
     }
     let failure = await TrackerHost().run(invocation, timeout: router.timeout)
-    return failure.map { cause in HookFailure("notify \(hook.command[0]): \(cause)") }
+    return failure.map { cause in HookFailure("notify \(hook.command[0].hidingArguments): \(cause)") }
   }
 
   /// The values for the placeholders in an HTTP request, by name.

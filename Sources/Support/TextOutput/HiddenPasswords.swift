@@ -1,4 +1,4 @@
-// Keeps the password of a URL out of messages, which people paste into tickets and chats.
+// Keeps the password of a URL or a command out of messages, which people paste into tickets and chats.
 
 extension String {
   /// The text with a `*` for each character of a password in `scheme://user:password@host`, so that columns stay where
@@ -10,5 +10,12 @@ extension String {
       let (_, beforePassword, password) = match.output
       return beforePassword + String(repeating: "*", count: password.count) + "@"
     }
+  }
+
+  /// A program's path up to its first whitespace, with `…` for the rest. If a command lacks a comma, as in
+  /// `[/usr/bin/mysqladmin -psecret]`, the rest is its arguments.
+  public var hidingArguments: String {
+    guard let cut = unicodeScalars.firstIndex(where: \.properties.isWhitespace) else { return self }
+    return String(unicodeScalars[..<cut]) + "…"
   }
 }

@@ -178,7 +178,7 @@ func withTracker(_ lines: [String]) -> String {
         #"7:22: error: an argument of 'script' must be a string, not 'a\u{0}b'"#),
       Case(
         withTracker("script: /bin/x --y"),
-        "7:13: error: 'script' must be a list of a program and its arguments, not '/bin/x --y'"),
+        "7:13: error: 'script' must be a list of a program and its arguments, not '/bin/x…'"),
       Case(
         withTracker("script: {a: b}"),
         "7:13: error: 'script' must be a list of a program and its arguments, not a mapping (key: value)"),

@@ -69,4 +69,13 @@ struct FileTrustTests {
     let problem = withExtendedLifetime(directory) { FileTrust().problem(with: path, opened: opened) }
     #expect((problem == nil) == isTrusted)
   }
+
+  @Test("Only vipctl shows the command that repairs a path with a space")
+  func pathWithSpace() throws {
+    let directory = try TemporaryDirectory()
+    let validation = ScriptValidation([try directory.file("my check", mode: 0o777)], user: "root")
+    let cause = "users other than root can change it"
+    #expect(validation.refusal(for: Account(named: "root")) == "\(directory.path)/my…: \(cause) (see vipctl check)")
+    #expect(validation.problem?.hasSuffix("(chmod go-w '\(directory.path)/my check')") == true)
+  }
 }

@@ -48,6 +48,25 @@ import TextOutput
     }
   }
 
+  @Test(
+    "After a missing comma, the error hides the arguments, and hints at the comma", .needsRoot,
+    arguments: [
+      "/usr/bin/env -ps3cret", "/usr/bin/env\t-ps3cret", "/usr/bin/curl -u admin:s3cret http://localhost/x",
+      "/tmp/check -ps3cret", "/tmp/check -ps3cret /x", "/home/check -ps3cret",
+    ], [nil, "root", "daemon"])
+  func missingComma(program: String, user: String?) async throws {
+    let failure = try #require(await TrackerHost().run(Invocation([program], user: user), timeout: .seconds(60)))
+    #expect(failure.hasPrefix(program.prefix { !$0.isWhitespace } + "…: "))
+    #expect(failure.contains("comma") && !failure.contains("s3cret"))
+  }
+
+  @Test("A path with a space runs, and gets no hint at a comma if it exists")
+  func pathWithSpace() async throws {
+    let directory = try TemporaryDirectory()
+    #expect(try await firstReport(program(directory.file("my check", "#!/bin/sh\n"))).isUp == true)
+    #expect(try await detail(directory.file("my draft")) == "\(directory.path)/my…: the file is empty")
+  }
+
   @Test("The error says what is wrong with the script's interpreter")
   func theInterpreter() async throws {
     let directory = try TemporaryDirectory()

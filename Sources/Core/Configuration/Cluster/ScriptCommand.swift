@@ -42,6 +42,11 @@ public struct ScriptCommand: Sendable, Hashable {
     return word.isAbsolutePath && word.isAlphanumeric(orIn: "/._-") ? word : nil
   }
 
+  /// A hint for a program that was not found; nil unless its path seems to include arguments.
+  public var commaHint: String? {
+    words.first?.contains(where: \.isWhitespace) == true ? "is a comma missing before an argument?" : nil
+  }
+
   /// Each absolute path that occurs anywhere in the command. Only for advice, which may be incomplete or needless.
   public var mentionedPaths: [String] {
     let parts = words.flatMap { word in word.split(whereSeparator: Self.endsWord) }

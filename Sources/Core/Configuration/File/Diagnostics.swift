@@ -59,12 +59,14 @@ extension YAMLNode {
 
   /// The error that this value is not what its key needs. It is empty if the parser has reported the value already.
   ///
-  /// - Parameter expected: the values that are allowed, in words that follow "must be".
-  func mismatch(_ expected: String, hint: String? = nil) -> Diagnostics {
+  /// - Parameters:
+  ///   - expected: the values that are allowed, in words that follow "must be".
+  ///   - found: what to say in place of the value, if that may contain a secret.
+  func mismatch(_ expected: String, found: String? = nil, hint: String? = nil) -> Diagnostics {
     if case .unusable = content { return .alreadyReported }
     if isEmpty || text == "" { return error("'\(key)' has no value", hint: hint) }
     let subject = key.isEmpty ? "the file" : "'\(key)'"
-    return error("\(subject) must be \(expected), not \(description)", hint: hint)
+    return error("\(subject) must be \(expected), not \(found ?? description)", hint: hint)
   }
 
   /// Reads every element of a list.

@@ -1,5 +1,7 @@
 // The key `alerts`: scripts and requests that tell an admin the cluster's status. They are hooks without a role.
 
+import TextOutput
+
 extension ClusterConfiguration.Program {
   static let alertKeys = Mapping<Self>(
     path: "alerts", title: "Alert options", defaults: Self([]),
@@ -23,7 +25,7 @@ extension ClusterConfiguration.Program {
   }
 
   /// The program's path or the request's host, for messages. Arguments and a URL's path may be secrets.
-  public var destination: String { request?.url.authority ?? command[0] }
+  public var destination: String { request?.url.authority ?? command[0].hidingArguments }
 }
 
 extension ClusterConfiguration.Request {

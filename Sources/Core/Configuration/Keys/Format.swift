@@ -232,7 +232,9 @@ extension Format<[String]> {
     return Format { node in
       let command = try words.read(node)
       guard command[0].isAbsolutePath else {
-        throw node.elements[0].error("'\(node.key)' must start with an absolute path, not \(command[0].quoted)")
+        throw node.elements[0].error(
+          "'\(node.key)' must start with an absolute path, not \(command[0].hidingArguments.quoted)",
+          hint: ScriptCommand(command).commaHint)
       }
       return command
     } write: { command in

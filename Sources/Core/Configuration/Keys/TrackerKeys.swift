@@ -216,7 +216,7 @@ extension ClusterConfiguration.Tracker {
     case .sequence where usesShell: throw script.mismatch("a string with 'shell: true'", hint: "or leave 'shell' out")
     case .scalar where !usesShell:
       throw script.mismatch(
-        "a list of a program and its arguments",
+        "a list of a program and its arguments", found: script.text?.hidingArguments.quoted,
         hint: "write 'script: [/path/to/program, argument]', or add 'shell: true'")
     default: return
     }

@@ -19,10 +19,10 @@ public struct FileTrust {
     case refused(String)
   }
 
-  /// The user who is trusted besides root; nil if only root is.
+  /// The user of a script, who is trusted besides root; nil for other files.
   private var account: Account?
-  /// Whether the paths are words of a script's command.
-  private var isForScript = false
+  /// Whether messages cut a path at its first whitespace, because a password may follow.
+  private var hidesArguments = false
 
   /// The maximum number of symbolic links in a path, as in the kernel. path_resolution(7)
   private static let maxLinks = 40
@@ -31,9 +31,9 @@ public struct FileTrust {
   /// Trusts only root.
   public init() {}
 
-  init(forScriptOf account: Account) {
-    self.account = account.id == 0 ? nil : account
-    isForScript = true
+  init(of account: Account, hidesArguments: Bool) {
+    self.account = account
+    self.hidesArguments = hidesArguments
   }
 
   /// Why the file is not safe, with the fix.
@@ -82,21 +82,21 @@ public struct FileTrust {
       default: reached.append(name)
       }
       let part = [Self.slash] + reached.joined(separator: [Self.slash])
-      let shown = Self.text(of: part)
+      let text = Self.text(of: part)
       guard lstat(part + [0], &file) == 0 else {
-        guard isInSharedDirectory, let problem = problem(withUnseen: shown, error: errno) else { return .missing }
+        guard isInSharedDirectory, let problem = problem(withUnseen: text, error: errno) else { return .missing }
         return .refused(problem)
       }
       let isLink = file.st_mode & S_IFMT == S_IFLNK
       let isWritable = !isLink && isWritableByOthers(file, at: part)
-      if let problem = problem(with: file, isWritableByOthers: isWritable, at: shown) { return .refused(problem) }
+      if let problem = problem(with: file, isWritableByOthers: isWritable, at: text) { return .refused(problem) }
       guard isLink else {
         isInSharedDirectory = isWritable
         continue
       }
       linksFollowed += 1
       guard linksFollowed <= Self.maxLinks, let target = Self.target(of: part) else {
-        return .refused("\(shown): \(systemError(ELOOP))")
+        return .refused("\(shown(text)): \(systemError(ELOOP))")
       }
       reached = target.first == Self.slash ? [] : reached.dropLast()
       pending += target.split(separator: Self.slash).reversed()
@@ -107,27 +107,30 @@ public struct FileTrust {
   /// Why a path that was not found in a directory such as /tmp is not safe; nil if only root could tell.
   private func problem(withUnseen path: String, error: CInt) -> String? {
     if error == EACCES, geteuid() != 0 { return nil }
-    guard error == ENOENT else { return "\(path): \(systemError(error))" }
-    return "\(path): refused, because other users could create it "
+    guard error == ENOENT else { return "\(shown(path)): \(systemError(error))" }
+    return "\(shown(path)): refused, because other users could create it "
       + "(use a directory that only root can write to, such as /run for a flag file)"
   }
 
+  private func shown(_ path: String) -> String { hidesArguments ? path.hidingArguments : path }
+
   private func cause(at path: String) -> String {
-    guard let account else { return "\(path): users other than root can change it" }
-    return "\(path): users other than root and \(account.name) can change it"
+    guard let account, account.id != 0 else { return "\(shown(path)): users other than root can change it" }
+    return "\(shown(path)): users other than root and \(account.name) can change it"
   }
 
   private func problem(with file: stat, isWritableByOthers: Bool, at path: String) -> String? {
     let cause = cause(at: path)
+    func fix(_ command: String) -> String { shown(path) == path ? "\(command) \(path.shellWord)" : "see vipctl check" }
     guard file.st_uid == 0 || file.st_uid == account?.id else {
       let remedy =
-        file.st_mode & S_IFMT == S_IFDIR ? "move the file to a directory owned by root" : "chown -h root \(path)"
-      guard isForScript else { return "\(cause) (\(remedy))" }
+        file.st_mode & S_IFMT == S_IFDIR ? "move the file to a directory owned by root" : fix("chown -h root")
+      guard account != nil else { return "\(cause) (only if you trust the file's content: \(remedy))" }
       return "\(cause) (\(remedy), or run it as its owner with `user: \(userName(file.st_uid))`)"
     }
     // In a sticky directory, others cannot replace what is not theirs.
     let isSticky = file.st_mode & S_IFMT == S_IFDIR && file.st_mode & S_ISVTX != 0
-    return isWritableByOthers && !isSticky ? "\(cause) (chmod go-w \(path))" : nil
+    return isWritableByOthers && !isSticky ? "\(cause) (\(fix("chmod go-w")))" : nil
   }
 
   /// Whether an untrusted user may have write permission. With an ACL, the group's bits are the most that the ACL

@@ -4,6 +4,7 @@ import HostTools
 import Subprocess
 import Synchronization
 import SystemPackage
+import TextOutput
 import Watches
 
 /// One run of a script, in its own process group.
@@ -24,8 +25,8 @@ struct ScriptExecution: Sendable {
   func result() async -> CheckResult {
     guard let user = script.user else { return await result(as: nil) }
     let validated = await blocking { validate(for: user) }
-    if let refusal = validated.refusal { return CheckResult(.failure, refusal) }
-    return await result(as: validated.account)
+    guard let refusal = validated.refusal else { return await result(as: validated.account) }
+    return CheckResult(.failure, await blocking { addingCommaHint(to: refusal, of: script.command) })
   }
 
   /// Looks up the user, and finds out whether the script may run as that user. May block.
@@ -48,12 +49,12 @@ struct ScriptExecution: Sendable {
         retriesLeft -= 1
         try? await Task.sleep(for: Self.busyBackoff)
       } catch let error as SubprocessError {
-        let reason = await blocking { explain(program, error) }
+        let reason = await blocking { addingCommaHint(to: explain(program, error), of: script.command) }
         return CheckResult(.failure, reason)
       } catch Errno.tooManyOpenFiles {
-        return CheckResult(.failure, "\(program): too many open files (raise LimitNOFILE)")
+        return CheckResult(.failure, "\(program.hidingArguments): too many open files (raise LimitNOFILE)")
       } catch {
-        return CheckResult(.failure, "\(program): cannot wait for the process: \(error)")
+        return CheckResult(.failure, "\(program.hidingArguments): cannot wait for the process: \(error)")
       }
     }
   }

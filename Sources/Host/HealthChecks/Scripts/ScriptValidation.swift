@@ -6,6 +6,7 @@ import Configuration
 import Glibc
 import HostTools
 import Synchronization
+import TextOutput
 
 /// Examines a script without running it. All functions may block: files and the names of users can be on a server.
 public struct ScriptValidation: Sendable {
@@ -24,7 +25,9 @@ public struct ScriptValidation: Sendable {
   /// Why the script cannot work on this host; nil if nothing is known against it.
   public var problem: String? {
     let account = account
-    if let problem = refusal(for: account) ?? hiddenProgram ?? startProblem(for: account) { return problem }
+    if let problem = refusal(for: account, hidesArguments: false) ?? hiddenProgram ?? startProblem(for: account) {
+      return addingCommaHint(to: problem, of: command)
+    }
     guard let program = ScriptCommand(command).programOfShellLine else { return nil }
     return Self.startProblem(of: program, for: account, isStartedByShell: true)
   }
@@ -93,10 +96,10 @@ public struct ScriptValidation: Sendable {
   ///
   /// It examines the program, the interpreter in the program's first line, and each argument that is a path.
   /// That is all: not what a script starts in turn, and not the files in a directory.
-  public func refusal(for account: Account?) -> String? {
+  public func refusal(for account: Account?, hidesArguments: Bool = true) -> String? {
     guard let user else { return nil }
     guard let account else { return "user \(user): this host has no such user" }
-    let trust = FileTrust(forScriptOf: account)
+    let trust = FileTrust(of: account, hidesArguments: hidesArguments)
     // A path that is missing now counts too, because its directory's owner could create it before the script runs.
     let paths = ScriptCommand(command).paths + ScriptCommand(interpreterLine(of: command[0])).paths
     return paths.lazy.map(Self.pathToExamine).compactMap { trust.problem(with: $0) }.first
@@ -127,7 +130,7 @@ public struct ScriptValidation: Sendable {
     }
     thread?.join()
     guard let problem = found.withLock({ $0 }) else { return nil }
-    return "\(program): \(problem)"
+    return "\(program.hidingArguments): \(problem)"
   }
 
   private static func examine(_ program: String, switchingThreadTo account: Account?, isStartedByShell: Bool) -> String?

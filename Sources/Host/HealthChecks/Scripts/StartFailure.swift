@@ -11,7 +11,9 @@ import TextOutput
 /// Why `program` could not be started, in one sentence that begins with its path. May block: files and the names of
 /// users can be on a server.
 func startFailure(of program: String, _ error: SubprocessError) -> String {
-  guard let code = error.underlyingError?.rawValue else { return "\(program): \(error)" }
+  let name = program.hidingArguments
+  // The error's description would quote the whole path.
+  guard let code = error.underlyingError?.rawValue else { return "\(name): cannot be started: \(error.code)" }
   let words = systemError(code)
   switch code {
   case ENOENT, EACCES, ENOTDIR, ENOEXEC, ELOOP, ENAMETOOLONG, EISDIR, ELIBBAD:
@@ -19,12 +21,21 @@ func startFailure(of program: String, _ error: SubprocessError) -> String {
       fileProblem(program, for: userName(geteuid())) ?? formatGuess(program) ?? "cannot be executed: \(words)"
     let mayBeHidden = code == ENOENT || code == EACCES
     if mayBeHidden, let hidden = sandboxProblem(program) { return hidden }
-    return "\(program): \(problem)"
-  case EAGAIN: return "\(program): \(words) (too many processes of \(ownUserName)?)"
-  case EMFILE, ENFILE: return "\(program): \(words) (raise LimitNOFILE)"
-  case ETXTBSY: return "\(program): \(words) (it is open for writing)"
-  default: return "\(program): \(words)"
+    return "\(name): \(problem)"
+  case EAGAIN: return "\(name): \(words) (too many processes of \(ownUserName)?)"
+  case EMFILE, ENFILE: return "\(name): \(words) (raise LimitNOFILE)"
+  case ETXTBSY: return "\(name): \(words) (it is open for writing)"
+  default: return "\(name): \(words)"
   }
+}
+
+/// `problem`, with a hint if the program does not exist and a missing comma would explain that. May block.
+func addingCommaHint(to problem: String, of command: [String]) -> String {
+  var file = stat()
+  guard let hint = ScriptCommand(command).commaHint, lstat(command[0], &file) != 0, errno != EACCES else {
+    return problem
+  }
+  return "\(problem); \(hint)"
 }
 
 /// What is wrong with the file, or nil if that is unknown.
@@ -87,7 +98,7 @@ func sandboxProblem(_ path: String) -> String? {
   let isTemporary = ScriptCommand.temporaryDirectories.contains(hidden)
   let remedy =
     isTemporary ? "keep scripts in /usr/local/bin, and flag files in /run" : "move it to /usr/local, or name a `user`"
-  return "\(path): scripts of vipd-checks cannot see \(hidden) (\(remedy))"
+  return "\(path.hidingArguments): scripts of vipd-checks cannot see \(hidden) (\(remedy))"
 }
 
 /// Whether the calling thread lacks the permission to execute the file.
@@ -123,10 +134,11 @@ private func directoryProblem(above path: String, for user: String) -> String? {
     var status = stat()
     guard stat(directory, &status) == 0 else {
       let code = errno
-      return code == ENOENT ? "\(systemError(code)) (there is no \(directory))" : systemError(code)
+      let namesDirectory = code == ENOENT && directory.hidingArguments == directory
+      return namesDirectory ? "\(systemError(code)) (there is no \(directory))" : systemError(code)
     }
-    if !isKind(status, S_IFDIR) { return "\(directory) is not a directory" }
-    if !mayExecute(directory) { return "permission denied (\(user) may not enter \(directory))" }
+    if !isKind(status, S_IFDIR) { return "\(directory.hidingArguments) is not a directory" }
+    if !mayExecute(directory) { return "permission denied (\(user) may not enter \(directory.hidingArguments))" }
   }
   return nil
 }

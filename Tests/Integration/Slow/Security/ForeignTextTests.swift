@@ -106,6 +106,21 @@ struct ForeignTextTests {
     }
   }
 
+  @Test("Arguments that a missing comma has joined to a program's path reach neither the TCP port nor the log")
+  func missingComma() async throws {
+    let file = ClusterFile(
+      trackers: ["db": "script: [/bin/check -ps3cret], weight: -10"], more: ["notify: [/bin/hook -ps3cret http://a/b]"])
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      try cluster.write(text: cluster.fileText + "\nalerts: [{run: [/bin/alert -ps3cret]}]\n")
+      try cluster.start("n1")
+      try await cluster.awaitStatus(on: "n1", saying: "/bin/check…", "/bin/hook…", "/bin/alert…", "comma")
+      try cluster.write(text: cluster.fileText.replacing("/bin/check", with: "check"))
+      #expect(try cluster.vipctl("reload", on: "n1").output.contains("not 'check…' (is a comma missing"))
+      let pages = try cluster["n1"].shell("curl --silent '127.0.0.1:9112/{v1/status,v1/history,metrics,healthz}'")
+      for outlet in [pages, cluster.logs()] { #expect(outlet.contains("/bin/check…") && !outlet.contains("s3cret")) }
+    }
+  }
+
   /// Makes an error of Docker's API the reason for n2's hook.
   private func failDockerAPI(in cluster: Cluster) async throws {
     var state = EngineState()
