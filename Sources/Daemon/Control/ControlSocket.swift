@@ -30,8 +30,9 @@ public struct ControlSocket: Sendable, Hashable {
   /// - Parameters:
   ///   - path: At most 107 bytes, which is the kernel's limit.
   ///   - owner: Owner and group of the file; nil for those of the process.
-  public static func bind(path: String, owner: (user: uid_t, group: gid_t)? = nil) throws(ControlFailure)
-    -> ControlSocket
+  ///   - afterBinding: Lets a test replace the new file, as the directory's owner could.
+  public static func bind(path: String, owner: (user: uid_t, group: gid_t)? = nil, afterBinding: () -> Void = {})
+    throws(ControlFailure) -> ControlSocket
   {
     guard !path.isEmpty, !path.contains("\0"), let address = RawSocketAddress(path: path) else {
       throw ControlFailure("\(path): not a path for a socket: it must have 1 to 107 bytes")
@@ -48,14 +49,9 @@ public struct ControlSocket: Sendable, Hashable {
       guard fchmod(descriptor, fileMode) == 0, address.withPointer({ Glibc.bind(descriptor, $0, $1) }) == 0 else {
         throw ControlFailure(path, "cannot bind", errno)
       }
-      // The mode is set again, because the process's umask may have removed permissions.
-      guard chmod(path, fileMode) == 0 else { throw ControlFailure(path, "cannot set its mode", errno) }
-      if let owner, chown(path, owner.user, owner.group) != 0 {
-        throw ControlFailure(path, "cannot change its owner to user \(owner.user), group \(owner.group)", errno)
-      }
+      afterBinding()
+      let file = try setPermissions(of: path, in: directory, owner: owner)
       guard Glibc.listen(descriptor, backlog) == 0 else { throw ControlFailure(path, "cannot listen", errno) }
-      var file = stat()
-      guard lstat(path, &file) == 0 else { throw ControlFailure(path, "cannot read its status", errno) }
       return ControlSocket(descriptor: descriptor, path: path, device: file.st_dev, inode: file.st_ino)
     } catch {
       close(descriptor)
@@ -105,6 +101,29 @@ public struct ControlSocket: Sendable, Hashable {
       usleep(lockBackoffMicroseconds)
     }
     return descriptor
+  }
+
+  /// Sets the new socket's owner, and its mode, from which the umask may have removed permissions. Returns its status.
+  ///
+  /// The directory's owner can replace the socket with a link at any time, so this examines and changes one handle.
+  private static func setPermissions(of path: String, in directory: FileDescriptor, owner: (user: uid_t, group: gid_t)?)
+    throws(ControlFailure) -> stat
+  {
+    let handle = clinux_open_entry(directory.rawValue, FilePath(path).lastComponent?.string ?? path)
+    guard handle >= 0 else { throw ControlFailure(path, "cannot open", errno) }
+    defer { close(handle) }
+    var file = stat()
+    guard fstat(handle, &file) == 0 else { throw ControlFailure(path, "cannot read its status", errno) }
+    guard file.st_mode & S_IFMT == S_IFSOCK, file.st_nlink == 1 else {
+      throw ControlFailure("\(path): another process has replaced it (use a directory that only root can write to)")
+    }
+    // fchmod rejects such a handle, and fchmodat2 needs Linux 6.6.
+    let handlePath = "/proc/self/fd/\(handle)"
+    guard chmod(handlePath, fileMode) == 0 else { throw ControlFailure(path, "cannot set its mode in /proc", errno) }
+    if let owner, chown(handlePath, owner.user, owner.group) != 0 {
+      throw ControlFailure(path, "cannot change its owner to user \(owner.user), group \(owner.group)", errno)
+    }
+    return file
   }
 
   /// Removes a stale socket. Fails if another process listens on it.

@@ -40,7 +40,13 @@ final class PersistentFile: Sendable {
     } catch {
       throw OpenFailure(description: "\(path): cannot open: \(error)", code: (error as? Errno)?.rawValue ?? EIO)
     }
-    if let owner { fchown(file.rawValue, owner.user, owner.group) }
+    guard let owner else { return }
+    // The directory's owner could have put a hard link to a file of root there.
+    var status = stat()
+    guard fstat(file.rawValue, &status) == 0, status.st_nlink == 1 || status.st_uid == owner.user else {
+      throw OpenFailure(description: "\(path): it is a hard link to another user's file (remove it)", code: EMLINK)
+    }
+    fchown(file.rawValue, owner.user, owner.group)
   }
 
   deinit { try? file.close() }

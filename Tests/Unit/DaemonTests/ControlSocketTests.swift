@@ -35,6 +35,34 @@ import Testing
     #expect(file.st_gid == 12)
   }
 
+  @Test(.needsRoot, arguments: [S_IFREG, S_IFSOCK], [true, false])
+  func followsNoLink(toFileOfType type: mode_t, isSymbolic: Bool) throws {
+    let victim = directory.path + "/victim"
+    try #require(mknod(victim, type | 0o600, 0) == 0)
+    defer { unlink(victim) }
+    let failure = #expect(throws: ControlFailure.self) {
+      try ControlSocket.bind(path: path, owner: (0, 12)) {
+        unlink(path)
+        _ = isSymbolic ? symlink(victim, path) : link(victim, path)
+      }
+    }
+    #expect(failure?.description.contains("has replaced it") == true)
+    var file = stat()
+    try #require(lstat(victim, &file) == 0)
+    #expect(file.st_mode == type | 0o600 && file.st_gid == getegid())
+  }
+
+  @Test(.needsRoot) func stateFileBesideItIsNoHardLink() throws {
+    let victim = directory.path + "/victim"
+    let state = directory.path + "/state.json"
+    try #require(mknod(victim, S_IFREG | 0o600, 0) == 0 && link(victim, state) == 0)
+    defer { for file in [victim, state] { unlink(file) } }
+    #expect(throws: PersistentFile.OpenFailure.self) { try PersistentFile("state.json", beside: path, owner: (12, 12)) }
+    // A backup may have linked vipd's own file.
+    chown(state, 12, 12)
+    #expect(try PersistentFile("state.json", beside: path, owner: (12, 12)).path == state)
+  }
+
   @Test func refusesWhileAnotherLives() throws {
     let socket = try ControlSocket.bind(path: path)
     defer { close(socket.descriptor) }

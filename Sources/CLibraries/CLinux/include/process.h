@@ -16,6 +16,9 @@ _Bool clinux_is_mounted_noexec(const char *path);
 /// fails. O_PATH in open(2)
 int clinux_open_path(const char *path);
 
+/// The same for a file in an open directory. If that file is a symbolic link, the descriptor stands for the link.
+int clinux_open_entry(int directory, const char *name);
+
 /// Whether a file has a POSIX ACL beyond its mode. acl(5)
 _Bool clinux_has_access_list(const char *path);
 

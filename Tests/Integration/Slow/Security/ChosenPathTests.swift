@@ -120,4 +120,22 @@ struct ChosenPathTests {
       #expect(try cluster["n1"].shell("cat /run/trace") == "")
     }
   }
+
+  @Test(
+    "vipd changes its credentials directory through a link only if the link's directory belongs to root",
+    arguments: ["keys", "up/keys/"], ["root", "daemon"])
+  func linkedCredentials(path: String, owner: String) async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      let node = cluster["n1"]
+      try node.addAccounts()
+      try node.perform(
+        "cd /run", "chmod 755 keys", "chmod 444 keys/vipd-key", "install -d -o \(owner) links", "ln -s ../keys links",
+        "ln -s .. links/up")
+      let vipd = try [Programs.beside("vipd"), "--config", node.write(cluster.fileText, toRun: "vipd.yaml")]
+      try node.spawn("sh", ["-c", "umask 077; CREDENTIALS_DIRECTORY=/run/links/\(path) exec \"$@\"", "sh"] + vipd)
+      try await cluster.awaitStatus(on: "n1", saying: owner == "root" ? "ingress" : "can read this secret")
+      #expect(try node.shell("stat --format %U:%a /run/keys") == (owner == "root" ? "vipd:550\n" : "root:755\n"))
+      #expect(try node.shell("stat --format %U:%G:%a /run/vipd/vipd.sock") == "root:vipd:660\n")
+    }
+  }
 }
