@@ -134,6 +134,14 @@ import TextOutput
     }
   }
 
+  @Test func printsNoEscapeOfAnUndecodableResponse() async throws {
+    let body = try JSON.document(NodeStatus.fine).replacing("ipv4", with: #"\u001b[2J"#)
+    try await withServer(saying: "HTTP/1.1 200 OK\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)") { path in
+      let errors = try await vipctl("status", "--timeout", "30s", "--control", path).errors
+      #expect(errors.contains("[2J") && !errors.contains("\u{1B}"))
+    }
+  }
+
   @Test func refusesWhatDoesNotAnswerAsVipd() async throws {
     for answer in [
       "SSH-2.0-OpenSSH\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}", "HTTP/1.1 404 Not\r\n\r\nno",

@@ -44,7 +44,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
     case .timeout(let endpoint, let timeout):
       "vipd at \(endpoint): no response within \(timeout.inWords)"
     case .disconnected(let endpoint): "vipd at \(endpoint) closed the connection (it is stopping or restarting)"
-    case .notVipd(let endpoint, let reason): "\(endpoint): not a response from vipd: \(reason)"
+    case .notVipd(let endpoint, let reason): "\(endpoint): not a response from vipd: \(printable(reason))"
     // A cluster file may have several errors, each on its own line.
     case .rejected(_, let reason), .premature(let reason, _): printableLines(reason).joined(separator: "\n")
     }
