@@ -129,6 +129,19 @@ struct ClusterShapeTests {
   }
 
   @Test(
+    "Only one argument of use_vmac or use_ipvlan names an interface",
+    arguments: [
+      ("use_ipvlan iv0 private", "iv0", "private"), ("use_vmac vm0 group wan", "vm0", "wan"),
+      ("use_ipvlan bridge gw0", "gw0", "bridge"), ("use_vmac 02:00:00:00:00:01 name gw0", "gw0", "name"),
+      ("use_vmac group wan netlink_notify_msg vm0", "vm0", "group"), ("use_vmac private wan", "private", "wan"),
+      ("use_ipvlan 10.0.1.7/24 vepa name bridge", "bridge", "vepa"), ("use_ipvlan private", "vrrp.9", "private"),
+    ])
+  func virtualInterfaceName(keys: String, created: String, real: String) throws {
+    let (cluster, _) = try convert(instance("eth0", ";10.0.1.9/24 dev \(created);10.0.2.9/24 dev \(real);", keys))
+    #expect(cluster.virtualRouters[0].addresses.map { $0.interface ?? "eth0" } == ["eth0", real])
+  }
+
+  @Test(
     "A corrected weight gets a second warning if another check of its virtual router keeps a weight",
     arguments: [(-20, true, true), (20, true, true), (0, true, false), (-2, true, false), (-20, false, false)])
   func outweighingCorrection(otherWeight: Int, isSameRouter: Bool, warns: Bool) throws {

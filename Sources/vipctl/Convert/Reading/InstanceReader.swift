@@ -72,7 +72,7 @@ struct InstanceReader {
       for entry in values.entries(line) { readRoute(entry, into: &instance) }
     case "no_virtual_ipaddress": break
     case "use_vmac", "use_ipvlan":
-      instance.virtualInterfaceWords = Array(line.arguments)
+      instance.virtualInterface = instance.virtualInterface ?? virtualInterface(namedIn: line)
       values.logUnconverted(line, in: "vrrp_instance")
     case let keyword where keyword.hasPrefix("notify"):
       if let hook = values.hook(line) { instance.hooks.append(hook) }
@@ -80,6 +80,21 @@ struct InstanceReader {
       let isEmptyBlock = line.block?.isEmpty == true
       if !isEmptyBlock { values.logUnconverted(line, in: "vrrp_instance") }
     }
+  }
+
+  /// The name among the arguments of `use_vmac` or `use_ipvlan`, which can come in any order. keepalived.conf(5)
+  private func virtualInterface(namedIn line: KeepalivedStatement) -> String? {
+    let flags = line.keyword == "use_vmac" ? ["netlink_notify_msg"] : ["bridge", "private", "vepa"]
+    var words = line.arguments
+    while let word = words.popFirst() {
+      let isAddress = word.contains(":") || IPAddress(word.prefix { $0 != "/" }) != nil
+      switch word {
+      case "name": return words.first
+      case "group": words = words.dropFirst()
+      default: if !isAddress, !flags.contains(word) { return word }
+      }
+    }
+    return nil
   }
 
   private func readAuthentication(_ line: KeepalivedStatement, into instance: inout KeepalivedSettings.Instance) {

@@ -140,8 +140,8 @@ struct KeepalivedSettings: Sendable {
     /// The value of `strict_mode`. Nil if the global setting applies.
     var isStrict: Bool?
     var signing: SigningEntry?
-    /// The words after `use_vmac` or `use_ipvlan`. Any of them can be the name of the interface that keepalived creates.
-    var virtualInterfaceWords: [String] = []
+    /// The interface that keepalived creates, if `use_vmac` or `use_ipvlan` gives it a name.
+    var virtualInterface: String?
     var routes: [Route] = []
     /// The interfaces that routes name with `dev`. keepalived tracks each, unless the route has `no_track`.
     var routeLinks: [Track] = []
@@ -163,7 +163,7 @@ extension KeepalivedSettings {
     let hasPrefix = virtualInterfacePrefixes.contains(where: name.hasPrefix)
     return instances.contains { instance in
       let isDefaultName = hasPrefix && name.hasSuffix(".\(instance.vrid ?? 0)")
-      return isDefaultName || instance.virtualInterfaceWords.contains(name)
+      return isDefaultName || name == instance.virtualInterface
     }
   }
 }
@@ -199,7 +199,7 @@ extension KeepalivedSettings.Instance {
   /// instance's own interface.
   func realInterface(_ name: String?) -> String? {
     guard let name else { return interface }
-    let hasVirtualMAC = virtualInterfaceWords.contains(name) || name == "vrrp.\(vrid ?? 0)"
+    let hasVirtualMAC = name == virtualInterface || name == "vrrp.\(vrid ?? 0)"
     return hasVirtualMAC ? interface : name
   }
 }
