@@ -171,7 +171,7 @@ struct ClusterShapeTests {
     "An address option that makes a difference gets a warning, and does not change the cluster",
     arguments: [
       ("no_track", "moves nothing"), ("peer 10.0.9.1", "no route to that peer"), ("noprefixroute", "whole subnet"),
-      ("preferred_lft forever", "deprecated"), ("scope global", nil),
+      ("preferred_lft forever", "deprecated"), ("scope global", nil), ("no_track", "only once no host runs keepalived"),
     ] as [(String, String?)])
   func addressOption(option: String, difference: String?) throws {
     let (cluster, findings) = try convert(instance("eth0", "10.0.1.9/24 \(option)"))

@@ -106,7 +106,8 @@ enum KeepalivedKeywords {
     (
       .warning,
       "vipd always tracks an address's link, so losing it moves all addresses; while no node has that link, a failed "
-        + "check with a weight moves nothing (if VRRP uses another link, give the address its own virtual router)",
+        + "check with a weight moves nothing (if VRRP uses another link, give the address its own virtual router, "
+        + "but only once no host runs keepalived)",
       "no_track"
     ),
     (.warning, "vipd adds the address without a peer, so there is no route to that peer (add one to `routes`)", "peer"),
