@@ -34,4 +34,22 @@ struct PolledCheckTests {
     }
     #expect(harness.model.mayAwaitChecks(harness.vrid) == mayWait)
   }
+
+  @Test("Another failed check on the standby excuses the holder only if it weighs as much", arguments: [119, 120])
+  func otherCheckOnStandby(weight: Int) throws {
+    // The limit of 254 hides half of what the standby loses.
+    var harness = try CheckerHarness(more: "track site:\(weight) track disk:-120")
+    let results = [("a", "site"), ("b", "disk")].flatMap { node, failed in
+      ["site", "disk"].flatMap { check -> [TraceEvent] in
+        [
+          .noticed(node, .tracker(check, isUp: check != failed)),
+          .polled(node, check: check, hasPassed: check != failed),
+        ]
+      }
+    }
+    for trace in [harness.starts("a"), harness.starts("b"), harness.rises("b"), results] {
+      harness.model.take(Step(time: Instant(sinceBoot: .zero), trace: trace))
+    }
+    #expect(harness.model.mayAwaitChecks(harness.vrid) == (weight == 120))
+  }
 }

@@ -56,10 +56,19 @@ extension ClusterModel {
       if stillFailing != down, standby.trackers.values.contains(false) { return true }
       // The limit of 254 can make a standby look healthier, although the same checks are down there.
       if down.allSatisfy({ standby.trackers[$0] == false }) { return true }
+      // The comparison ignores that limit: a standby is not better if other checks that weigh as much fail there.
+      if failedWeight(on: standby, vrid) >= failedWeight(on: holder, vrid) { return true }
       let tolerated = standby.runs.filter { check, hasPassed in !hasPassed && standby.trackers[check] == true }.keys
       let hasSameTrackers = standby.configuration(of: vrid)?.trackers == trackers
       return hasSameTrackers ? tolerated.contains(where: down.contains) : !tolerated.isEmpty
     }
+  }
+
+  /// The total weight of the trackers that are down on a node, except those whose latest run has passed.
+  private func failedWeight(on node: NodeModel, _ vrid: VRID) -> Int {
+    let trackers = node.configuration(of: vrid)?.trackers ?? []
+    let failed = trackers.filter { node.trackers[$0.tracker] == false && node.runs[$0.tracker] != true }
+    return failed.map { abs($0.weight) }.reduce(0, +)
   }
 
   /// Whether the holder compares its checks with the standbys' before a failover. It does not if it must leave anyway,
