@@ -66,6 +66,7 @@ struct SwarmServiceTests {
       let newImage = try swarm.run("docker image inspect --format {{.Id}} vipd", on: "n1")
       for command in page.text.split(separator: "\n") where command.hasPrefix("docker service update") {
         try swarm.run(String(command), on: "n1")
+        try await swarm.expectCompletedUpdate(of: "vipd", on: "n1")
         #expect(try swarm.run("docker inspect --format {{.Image}} \(container)", on: "n1") == newImage)
       }
       try swarm.run("docker exec \(container) cat /run/secrets/vipd-key | cmp - /run/key", on: "n1")
@@ -161,10 +162,7 @@ struct SwarmServiceTests {
     try swarm.run("sed -i '\(edits)' /run/stack/vipd-stack.yaml", on: "n1")
     let deploy = try DocumentationPage.block(of: "Container.md", with: "REVISION=")
     try swarm.run("cd /run/stack && \(deploy)", on: "n1")
-    try await eventually(within: DockerEngine.patience, "Docker has replaced both containers") {
-      try swarm.run("docker service inspect --format '{{json .UpdateStatus}}' vipd_vipd", on: "n1").contains(
-        "update completed")
-    }
+    try await swarm.expectCompletedUpdate(of: "vipd_vipd", on: "n1")
     try await swarm.holds("n1", nodes: ["n1", "n2"])
     #expect(try swarm.status("n1").virtualRouters.first?.interval == .seconds(2))
     let container = "$(docker ps --quiet --filter name=vipd_vipd)"

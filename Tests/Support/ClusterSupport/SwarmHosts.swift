@@ -148,6 +148,17 @@ final class SwarmHosts {
     }
   }
 
+  /// Waits until the Swarm has recorded the end of a service's update.
+  ///
+  /// `docker service update` can return before that. The record changes the service's version, so Docker may refuse
+  /// an update that begins meanwhile as "out of sequence" (moby/swarmkit#1379).
+  func expectCompletedUpdate(of service: String, on manager: String) async throws {
+    let query = "docker service inspect --format '{{json .UpdateStatus}}' \(service)"
+    try await eventually(within: DockerEngine.patience, "the update of \(service) is completed") {
+      try run(query, on: manager).contains("update completed")
+    }
+  }
+
   /// What vipd and Docker wrote.
   var logs: String {
     engines.sorted { $0.key < $1.key }.map { name, engine in
