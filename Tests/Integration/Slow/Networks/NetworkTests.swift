@@ -144,7 +144,7 @@ struct NetworkTests {
       try await Task.sleep(for: .seconds(2))
       #expect(cluster.testbed.holders(of: "10.20.0.10").count == 1, "the private address stays")
       for node in cluster.testbed.nodes { try cluster.testbed.restoreLink(of: node, interface: "eth1") }
-      try await cluster.holder(of: "both", is: "edge1", within: .seconds(10))
+      try await cluster.holder(of: "both", is: "edge1")
     }
   }
 
@@ -162,7 +162,7 @@ struct NetworkTests {
       #expect(
         try cluster.router("public", on: "edge1").reason.contains("no interface of this host is in the network of"))
       try run(cluster["edge1"], "ip address add 203.0.113.1/28 dev eth1")
-      try await cluster.holder(of: "public", is: "edge1", within: .seconds(10))
+      try await cluster.holder(of: "public", is: "edge1")
       #expect(holds(cluster["edge1"], "203.0.113.9", on: "eth1"))
     }
   }
