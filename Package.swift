@@ -281,7 +281,7 @@ let firstTier: [Target] = [
     "DaemonTests",
     [
       "Daemon", "Failover", "Peers", "CLinux", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "ControlAPI",
-      "ConfigurationFiles", "Status", "HealthChecks", "HookScheduling", logging,
+      "ConfigurationFiles", "Status", "HealthChecks", "HookScheduling", logging, systemPackage,
     ]
       + support + nio,
     exclude: ["example-key"]),

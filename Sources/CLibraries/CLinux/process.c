@@ -52,4 +52,4 @@ int clinux_signal_process(int descriptor, int signal) { return (int)syscall(SYS_
 
 int clinux_open_path(const char *path) { return open(path, O_PATH | O_CLOEXEC); }
 
-int clinux_open_entry(int directory, const char *name) { return openat(directory, name, O_PATH | O_NOFOLLOW | O_CLOEXEC); }
+int clinux_open_entry(int directory, const char *name, int flags) { return openat(directory, name, flags | O_PATH | O_NOFOLLOW | O_CLOEXEC); }

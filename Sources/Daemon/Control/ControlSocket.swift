@@ -90,9 +90,9 @@ public struct ControlSocket: Sendable, Hashable {
     }
     let descriptor: FileDescriptor
     do {
-      descriptor = try FileDescriptor.open(parent, .readOnly, options: [.directory, .closeOnExec])
+      descriptor = try SafeDirectory.open(FilePath(parent))
     } catch {
-      throw ControlFailure(path, "cannot open its directory", (error as? Errno)?.rawValue ?? errno)
+      throw ControlFailure(path, "cannot open its directory", error.rawValue)
     }
     // Waits at most 100 ms. Another vipd needs the lock only for a moment, but any user who can read the directory
     // can hold it forever.
@@ -109,7 +109,7 @@ public struct ControlSocket: Sendable, Hashable {
   private static func setPermissions(of path: String, in directory: FileDescriptor, owner: (user: uid_t, group: gid_t)?)
     throws(ControlFailure) -> stat
   {
-    let handle = clinux_open_entry(directory.rawValue, FilePath(path).lastComponent?.string ?? path)
+    let handle = clinux_open_entry(directory.rawValue, FilePath(path).lastComponent?.string ?? path, 0)
     guard handle >= 0 else { throw ControlFailure(path, "cannot open", errno) }
     defer { close(handle) }
     var file = stat()
@@ -160,6 +160,7 @@ extension ControlFailure {
       case EROFS: " (vipd needs to write in \(ControlSocket.directory(of: path)); in a container, mount a tmpfs there)"
       case EACCES, EPERM: " (start vipd as root, or specify a path with --control that this user may write to)"
       case ENOENT: " (its parent directory does not exist either; create it, or specify another path with --control)"
+      case ELOOP: " (root follows no link that another user can change; specify a path without links with --control)"
       default: ""
       }
     self.init("\(path): \(what): \(String(cString: strerror(code)))\(remedy)")

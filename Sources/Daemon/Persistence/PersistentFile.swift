@@ -34,11 +34,14 @@ final class PersistentFile: Sendable {
     let directory =
       Terminal.variable("STATE_DIRECTORY").map { FilePath($0) } ?? FilePath(socket).removingLastComponent()
     path = directory.appending(name).string
-    do {
-      file = try FileDescriptor.open(
-        path, .readWrite, options: [.create, .closeOnExec, .noFollow], permissions: .ownerReadWrite)
+    do throws(Errno) {
+      let parent = try SafeDirectory.handle(of: directory)
+      defer { close(parent) }
+      let descriptor = openat(parent, name, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
+      guard descriptor >= 0 else { throw Errno(rawValue: errno) }
+      file = FileDescriptor(rawValue: descriptor)
     } catch {
-      throw OpenFailure(description: "\(path): cannot open: \(error)", code: (error as? Errno)?.rawValue ?? EIO)
+      throw OpenFailure(description: "\(path): cannot open: \(error)", code: error.rawValue)
     }
     guard let owner else { return }
     // The directory's owner could have put a hard link to a file of root there.

@@ -1,7 +1,6 @@
 import Configuration
 import ControlAPI
 import Glibc
-import HealthChecks
 import HostTools
 import ProblemTypes
 import SystemPackage
@@ -33,27 +32,13 @@ enum Credentials {
     // Other services may need the directory too.
     let isShared = !files.allSatisfy(ownFiles.contains)
     let requests = try Privileges.identity(HelperKind.requests.name)
-    if !isShared, let opened = openDirectory(FilePath(directory)) {
+    if !isShared, let opened = try? SafeDirectory.open(FilePath(directory)).rawValue {
       defer { close(opened) }
       if fchown(opened, daemon.user, requests.group) == 0, fchmod(opened, 0o550) == 0 { return nil }
     }
     return Problem(
       .exposedSecret, subject: exposed, "\(exposed): check scripts can read this secret",
       advice: "give vipd a directory of its own for its credentials, with no symbolic link in its path, and restart it")
-  }
-
-  /// Opens a directory one component at a time. Nil if that fails, or meets a link that another user could have made.
-  private static func openDirectory(_ path: FilePath) -> CInt? {
-    var reached = FilePath(path.isAbsolute ? "/" : ".")
-    var directory = open(reached.string, O_DIRECTORY | O_CLOEXEC)
-    for name in path.components where directory >= 0 {
-      reached.append(name)
-      let isTrusted = FileTrust().problem(with: reached.string) == nil
-      let next = openat(directory, name.string, O_DIRECTORY | O_CLOEXEC | (isTrusted ? 0 : O_NOFOLLOW))
-      close(directory)
-      directory = next
-    }
-    return directory >= 0 ? directory : nil
   }
 
   /// Whether check scripts have a permission on `path`. Scripts have vipd's group, so the mode bit `group` decides if

@@ -17,7 +17,7 @@ _Bool clinux_is_mounted_noexec(const char *path);
 int clinux_open_path(const char *path);
 
 /// The same for a file in an open directory. If that file is a symbolic link, the descriptor stands for the link.
-int clinux_open_entry(int directory, const char *name);
+int clinux_open_entry(int directory, const char *name, int flags);
 
 /// Whether a file has a POSIX ACL beyond its mode. acl(5)
 _Bool clinux_has_access_list(const char *path);

@@ -102,7 +102,7 @@ struct CrashTests {
   /// The first reader of the maps is Swift's runtime, which finds the arguments with them.
   @Test(
     "vipd exits for a retry if the host runs out of files during its start", .needs(.strace),
-    arguments: [("/proc/self/maps", 2, "cannot limit access to files"), ("/run/vipd/state.json", 1, "cannot open")])
+    arguments: [("/proc/self/maps", 2, "cannot limit access to files"), ("state.json", 1, "cannot open")])
   func shortage(path: String, firstFailure: Int, message: String) async throws {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 1), daemons: false) { cluster in
       let strace = "strace -o /dev/null -P \(path) -e inject=openat:error=ENFILE:when=\(firstFailure)+"
