@@ -15,7 +15,7 @@ extension ProcessMatch {
   public var description: String {
     switch self {
     case .name(let name): "named \(name)"
-    case .commandLine(let text): "with \"\(text)\" in its command line"
+    case .commandLine(let text): "with \(ProgramOutput.quoted(text)) in its command line"
     }
   }
 }

@@ -3,6 +3,7 @@ import Glibc
 /// The output of scripts and of checked services in vipd's messages. It may contain anything, such as a password, so
 /// not everyone who may read the status may read it. It reaches the status, events, the history, and other nodes inside
 /// of sentences. vipd puts the output between “ and ”, so that it can find and hide the output later.
+/// The command lines and bodies that a check searches for are marked in the same way.
 public enum ProgramOutput {
   private static let openingMark = Array("“".utf8)
   private static let closingMark = Array("”".utf8)

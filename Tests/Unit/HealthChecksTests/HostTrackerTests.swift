@@ -185,7 +185,7 @@ struct HostTrackerTests {
   func commandLine() async throws {
     let mark = uniqueName()
     let kind = ClusterConfiguration.TrackerKind.process(.init(.commandLine("1000; : \(mark)")))
-    #expect(try await firstReport(kind).detail == "no running process with \"1000; : \(mark)\" in its command line")
+    #expect(try await firstReport(kind).detail == "no running process with “1000; : \(mark)” in its command line")
     let process = try TestProcess("/bin/sh", ["-c", "sleep 1000; : \(mark)"])
     defer { process.end() }
     // A program that is just starting has no command line for a moment.

@@ -68,7 +68,7 @@ struct ServiceTrackerTests {
       Answer(status: 200, body: "all is well", wanted: "well", isUp: true, detail: "HTTP status 200"),
       Answer(
         status: 200, body: "maintenance", wanted: "well", isUp: false,
-        detail: "HTTP status 200, but the response does not contain \"well\""),
+        detail: "HTTP status 200, but the response does not contain “well”"),
     ])
   func answers(_ example: Answer) async throws {
     let server = try await StandInServer { _ in .answer(example.status, example.body) }

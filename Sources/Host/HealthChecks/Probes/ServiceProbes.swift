@@ -73,7 +73,7 @@ extension ClusterConfiguration.HTTPCheck {
       return CheckResult(.failure, "\(status): \(ProgramOutput.quoted(line))", rejection: rejection)
     }
     guard response.containsText else {
-      return CheckResult(.failure, "\(status), but the response does not contain \"\(body ?? "")\"")
+      return CheckResult(.failure, "\(status), but the response does not contain \(ProgramOutput.quoted(body ?? ""))")
     }
     return CheckResult(.success, status)
   }

@@ -8,6 +8,8 @@ import TextOutput
 /// Text that vipd has not written itself can contain a secret. An admin reads it on the Unix socket, and nowhere else.
 @Suite("Foreign text", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ForeignTextTests {
+  /// `s3cret` marks foreign text. `n3ver` marks the parts of the file that the TCP port must never show.
+  /// A node reports at most 16 problems, and each of these has nearly that many.
   private static let file = """
     cluster: marked
     nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
@@ -18,6 +20,11 @@ struct ForeignTextTests {
       script: {script: 'echo s3cret-script; false', shell: true, timeout: 10s, nodes: [n1]}
       file: {file: {path: /run/weight, holds: weight}, nodes: [n2]}
       http: {http: 'http://10.0.10.250:82/', timeout: 10s, nodes: [n2]}
+      process: {process: {command_line: "mysqld\\n”-pn3ver-process"}}
+      argument: {script: [/bin/false, -pn3ver, /n3ver], root: true, timeout: 10s, nodes: [n1]}
+      line: {script: 'false n3ver', shell: true, timeout: 10s, nodes: [n2]}
+      refused: {http: 'http://10.0.10.250:83/n3ver?n3ver'}
+      body: {http: {url: 'http://10.0.10.250:82/n3ver?n3ver', body: n3ver-body}, timeout: 10s}
     virtual_routers:
       - name: ingress
         vrid: 12
@@ -25,22 +32,45 @@ struct ForeignTextTests {
         track: [api, start, task, script, file, http]
         notify:
           - run: [/bin/sh, -c, '{ env; cat; } >>/run/outlet; echo s3cret-hook; false']
+      - name: failing
+        vrid: 13
+        addresses: [10.0.10.40/24]
+        track: [process, argument, line, refused, body]
+        notify:
+          - run: [/bin/false, -pn3ver]
+          - run: [/bin/sh, -c, 'exit 3 # n3ver']
+          - http: {url: 'http://10.0.10.250:82/n3ver?n3ver', method: PUT, headers: {n3ver: n3ver}, body: n3ver}
+      - name: verified
+        vrid: 14
+        addresses: [10.0.10.41/24]
+        verify: {http: {url: 'http://www.example.com:82/n3ver?n3ver', body: n3ver-verify}}
     alerts:
+      - run: [/bin/false, -pn3ver]
+      - run: [/bin/sh, -c, 'exit 4 # n3ver']
+      - http: {url: 'http://10.0.10.250:83/n3ver?n3ver', headers: {n3ver: n3ver}, body: n3ver}
       - run: [/bin/sh, -c, 'env >>/run/outlet; echo s3cret-alert; false']
       - http: {url: 'http://10.0.10.250:82/', body: '${status}'}
     """
 
-  /// Fails each request, with a marker in the body.
+  /// What the Unix socket says when each entry with `n3ver` has failed.
+  private static let failures = [
+    "n3ver-process", "argument fails", "line fails", "refused fails", "n3ver-body", "n3ver-verify",
+    "notify /bin/false: exit status 1", "exit status 3", "PUT 10.0.10.250:82: HTTP status 500",
+    "retried: /bin/false", "exit status 4", "POST 10.0.10.250:83",
+  ]
+
+  /// Gives each request a wrong response, with a marker in the body.
   private static let server = #"""
     import http.server, socketserver
     class Handler(http.server.BaseHTTPRequestHandler):
-        def fail(self, text):
-            self.send_response(500)
+        def fail(self, text, status=500):
+            self.send_response(status)
             self.send_header("Content-Length", len(text))
             self.end_headers()
             self.wfile.write(text)
         def log_message(self, *_): pass
-        def do_GET(self): self.fail(b"s3cret-body")
+        def do_GET(self): self.fail(b"s3cret-body", 500 if self.path == "/" else 200)
+        def do_PUT(self): self.fail(self.path.encode() + self.rfile.read(int(self.headers["Content-Length"])))
         def do_POST(self):
             print(self.path, self.rfile.read(int(self.headers["Content-Length"])), flush=True)
             self.fail(b"s3cret-response")
@@ -75,6 +105,7 @@ struct ForeignTextTests {
       for node in nodes {
         try node.perform("install -m 666 /dev/null /run/outlet", "echo s3cret-file >/run/weight")
         try await node.startEngine()
+        try node.spawn("/usr/bin/python3", ["-c", Self.server])
       }
       try cluster.startAll()
       try await cluster.holder(is: "n1")
@@ -89,17 +120,18 @@ struct ForeignTextTests {
       for kind in ["start", "task", "script", "file", "body", "hook", "alert", "response", "reload"] {
         try await cluster.awaitStatus(on: "n1", saying: "s3cret-\(kind)")
       }
+      for failure in Self.failures { try await cluster.awaitStatus(on: "n1", saying: failure) }
       try runDeadMansSwitch(on: cluster["n1"])
       #expect(server.log.contains("/YOUR-UUID/"))
       try await failDockerAPI(in: cluster)
       var outlets = [server.log] + events.map(\.log)
       for node in nodes {
         outlets.append(try node.shell("cat /run/outlet"))
-        for path in ["v1/status", "v1/history", "metrics", "healthz"] {
+        for path in ["", "v1/status", "v1/history", "metrics", "healthz"] {
           outlets.append(try node.shell("curl --silent 127.0.0.1:9112/\(path)"))
         }
       }
-      for outlet in outlets { #expect(!outlet.isEmpty && !outlet.contains("s3cret")) }
+      for outlet in outlets { #expect(!outlet.isEmpty && !outlet.contains(/s3cret|n3ver/)) }
       #expect(try cluster["n2"].shell("cat /run/outlet").contains("proxy is not running here: “…”"))
       let log = cluster.logs()
       #expect(log.contains("'url' must be a URL") && !log.contains("s3cret-url"))
