@@ -1,3 +1,5 @@
+import TextOutput
+
 /// Where the cluster key is on a host, and how an admin gets one there. vipd and vipctl must agree on that.
 public enum KeyLocation {
   public static let standardPath = "/etc/vipd/key"
@@ -20,5 +22,7 @@ public enum KeyLocation {
   }
 
   /// The command that lets vipd read a key file, and no other user.
-  public static func repair(_ path: String) -> String { "`chown vipd \(path) && chmod 600 \(path)`" }
+  public static func repair(_ path: String) -> String {
+    "`chown vipd \(path.shellWord) && chmod 600 \(path.shellWord)`"
+  }
 }

@@ -5,7 +5,8 @@ extension String {
   public var shellWord: String {
     let isPlain = !isEmpty && unicodeScalars.allSatisfy { Self.plain.contains($0) }
     if isPlain { return self }
-    let escaped = split(separator: "'", omittingEmptySubsequences: false).joined(separator: "'\\''")
+    // A quote and a combining mark are one `Character`, but the shell still sees the quote.
+    let escaped = unicodeScalars.map { scalar in scalar == "'" ? #"'\''"# : String(scalar) }.joined()
     return "'\(escaped)'"
   }
 

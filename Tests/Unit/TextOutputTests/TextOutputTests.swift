@@ -38,6 +38,14 @@ import TextOutput
     #expect(time.timestamp(decimals: 6) == "2026-03-01T12:00:00.050003Z")
   }
 
+  @Test(
+    "A word for the shell has each quote escaped, even one that forms a character with its neighbor",
+    arguments: [
+      ("/bin/true", "/bin/true"), ("", "''"), ("a b", "'a b'"), ("it's", #"'it'\''s'"#),
+      ("a'\u{301};id", "'a'\\''\u{301};id'"), ("\u{600}';id", "'\u{600}'\\'';id'"),
+    ])
+  func shellWords(_ text: String, _ word: String) { #expect(text.shellWord == word) }
+
   @Test("Text wraps at spaces, and inside words that are too wide")
   func wraps() {
     #expect("one two three".wrapped(to: 7) == ["one two", "three"])
