@@ -62,8 +62,10 @@ public enum Terminal {
     }
   }
 
-  /// Writes an error message to standard error.
-  public static func report(_ text: String) { writeToStandardError("\(programName): \(text.hidingPasswords)") }
+  /// Writes an error message to standard error. It may have several lines, and is made printable.
+  public static func report(_ text: String) {
+    writeToStandardError("\(programName): " + printableLines(text.hidingPasswords).joined(separator: "\n"))
+  }
 
   private static var programName: Substring { CommandLine.arguments.first?.split(separator: "/").last ?? "" }
 

@@ -90,6 +90,26 @@ import TextOutput
     }
   }
 
+  @Test(
+    "A file's terminal escapes and line breaks are not printed, but vipctl's own are",
+    arguments: [
+      ("{process: dockerd}", #"{script: ["/bin/trueESCAPE"]}"#), ("{process: dockerd}", #"{process: "aESCAPE"}"#),
+      ("{process: dockerd}", #"{file: {path: "/run/ESCAPE", holds: weight}}"#),
+      ("track: [docker]", #"track: ["dockerESCAPE"]"#), ("trackers:", #""ESCAPE":"#),
+      ("trackers:", "alerts: [{run: [\"/bin/trueESCAPE\"]}]\ntrackers:"),
+    ])
+  func printsNoEscapes(original: String, replacement: String) async throws {
+    let text = Self.good.replacing(original, with: replacement).replacing("ESCAPE", with: #"\e]0;x\a\x9b\nforged"#)
+    try await withFile(text) { file in
+      let run = try await vipctl("check", "--color", "always", file)
+      #expect(run.output.contains("\u{1b}[1m") && run.output.contains("\n\n"))
+      let json = try await vipctl("check", "--json", file)
+      for output in [run.output.replacing(/\e\[[\d;]+m/, with: ""), run.errors, json.output] {
+        #expect(output.split(separator: "\n").allSatisfy { printable(String($0)) == $0 && !$0.hasPrefix("forged") })
+      }
+    }
+  }
+
   @Test func saysThatThereIsNoFile() async throws {
     let run = try await vipctl("check", "/nonexistent/vipd.yaml")
     #expect(run.code == 1)

@@ -33,9 +33,10 @@ public struct CheckReport: Sendable {
     if errorCount > 0 { parts.append(counted(errorCount, "error")) }
     if warningCount > 0 { parts.append(counted(warningCount, "warning")) }
     let counts = parts.joined(separator: ", ")
-    if outcome.configuration == nil { return style("\(outcome.fileName): rejected, \(counts)", .bad) }
-    if warningCount > 0 { return style("\(outcome.fileName): good, \(counts)", .warning) }
-    return style("\(outcome.fileName): good", .good)
+    let file = printable(outcome.fileName)
+    if outcome.configuration == nil { return style("\(file): rejected, \(counts)", .bad) }
+    if warningCount > 0 { return style("\(file): good, \(counts)", .warning) }
+    return style("\(file): good", .good)
   }
 }
 
@@ -53,7 +54,8 @@ private struct ConfigurationSummary {
 
   private var alerts: [String] {
     guard !cluster.alerts.isEmpty else { return [] }
-    return [style("alerts", .bold) + ": changes of the status go to \(cluster.alerts.map(\.destination).inWords)"]
+    let destinations = printable(cluster.alerts.map(\.destination).inWords)
+    return [style("alerts", .bold) + ": changes of the status go to \(destinations)"]
   }
 
   /// Settings that `vipctl convert` writes only so that vipd and keepalived can share an election.
@@ -98,9 +100,9 @@ private struct ConfigurationSummary {
 
   private func virtualRouter(_ router: ClusterConfiguration.VirtualRouterEntry) -> String {
     let cases = cluster.failoverCases(of: router)
+    let title = style("virtual router \(router.name)", .bold) + ": \(printable(addresses(of: router)))"
     var lines = [
-      style("virtual router \(router.name)", .bold) + ": \(addresses(of: router))",
-      "  VRID \(router.advertisedVRID), advertised every \(router.interval)\(nonDefaultSettings(of: router))",
+      "  VRID \(router.advertisedVRID), advertised every \(router.interval)\(nonDefaultSettings(of: router))"
     ]
     lines += assumedWeights(in: router)
     lines += holders(of: router, cases)
@@ -118,7 +120,7 @@ private struct ConfigurationSummary {
     for tracker in router.trackers {
       lines += effects(of: tracker, router.tracksPrimary ? [] : cases)
     }
-    return (lines + demotionLines).joined(separator: "\n")
+    return ([title] + (lines + demotionLines).map(printable)).joined(separator: "\n")
   }
 
   /// A note for each weight file, whose number on each node this summary cannot know.

@@ -79,14 +79,16 @@ public enum ClusterFile {
       validTrackers: validTrackers)
   }
 
-  /// The diagnostic with the file's name and the source line, and without passwords.
+  /// The diagnostic with the file's name and the source line, and without passwords or terminal escapes.
   private static func completed(_ found: Diagnostic, fileName: String, source: SourceText) -> Diagnostic {
     var diagnostic = found
-    diagnostic.file = fileName
+    diagnostic.file = printable(fileName)
     // If a text ends within a line, libyaml reports errors on the line after it.
     diagnostic.position = min(found.position, source.end)
     diagnostic.sourceLine = source.line(diagnostic.line).hidingPasswords
-    diagnostic.message = found.message.hidingPasswords
+    diagnostic.message = printable(found.message.hidingPasswords)
+    diagnostic.details = found.details.map(printable)
+    diagnostic.hint = found.hint.map(printable)
     return diagnostic
   }
 
