@@ -27,7 +27,11 @@ func vipctl(_ arguments: String..., environment: [String] = []) async throws -> 
 }
 
 func vipctl(_ arguments: [String], environment: [String] = []) async throws -> RunResult {
-  let process = try Spawned(vipctlPath, arguments, environment: environment)
+  try await runProgram(vipctlPath, arguments, environment: environment)
+}
+
+func runProgram(_ path: String, _ arguments: [String], environment: [String]) async throws -> RunResult {
+  let process = try Spawned(path, arguments, environment: environment)
   let code = await process.exitCode()
   return RunResult(
     code: code, output: try await process.output { _ in false }, errors: try await process.errors { _ in false })

@@ -1,32 +1,48 @@
 import Configuration
 import Convert
+import Doctor
 import Glibc
 import HealthChecks
 import HostTools
+import Synchronization
 
 /// Reads the scripts and included files that a keepalived.conf names, for `vipctl convert`. The module Convert is pure,
 /// and cannot do that itself.
-enum ConversionFiles {
-  private static let keepalivedDirectory = "/etc/keepalived/"
+final class ConversionFiles: Sendable {
+  private let keepalivedDirectory = "/etc/keepalived/"
+  /// The files that were read, and that not everyone can read. The conversion's result can quote any of them.
+  let privatePaths = Mutex<[String]>([])
+
+  /// Records a file that was read, unless it is public. Only root can find out that a directory hides it. May block.
+  func recordIfPrivate(_ path: String) {
+    var file = stat()
+    let hasPublicMode = stat(path, &file) == 0 && file.st_mode & (S_IRGRP | S_IROTH) == S_IRGRP | S_IROTH
+    // A relative path would skip the directories above the working directory.
+    let absolutePath = realpath(path, nil)
+    defer { free(absolutePath) }
+    let isPublic = hasPublicMode && canRead(absolutePath.map { String(cString: $0) } ?? path, as: "nobody") != false
+    if !isPublic { privatePaths.withLock { $0.append(path) } }
+  }
 
   // MARK: Scripts
 
   /// Inspects scripts that are at their path on this host, or of which a copy is beside the keepalived.conf.
-  static var inspector: ScriptInspector {
+  var inspector: ScriptInspector {
     let budget = ExaminationBudget()
     return ScriptInspector(hasDefaultUser: Account(named: "keepalived_script") != nil) { script in
-      if let result = budget.run(on: script.command, { inspect(script) }) { return result }
+      if let result = budget.run(on: script.command, { self.inspect(script) }) { return result }
       let warning = "\(script.command[0]) was not examined: \(ExaminationBudget.causeOfSkip)"
       return ScriptInspector.Result(warnings: [warning], texts: [script.command.joined(separator: " ")])
     }
   }
 
-  private static func inspect(_ script: ScriptInspector.Script) -> ScriptInspector.Result {
+  private func inspect(_ script: ScriptInspector.Script) -> ScriptInspector.Result {
     func locate(_ path: String) -> String { localPath(of: path, namedIn: script.file) }
     let command = script.command
     let program = command[0]
     let validation = ScriptValidation(command, user: script.user)
     let paths = ScriptCommand(command).mentionedPaths
+    for path in paths + paths.map(locate) where SmallFile.head(path) != nil { recordIfPrivate(path) }
     // This host's users and permissions count only if the scripts are installed here. The first of `texts()` is the
     // command line, so a second text means that a script was found.
     let isOnThisHost = paths.allSatisfy(fileExists) && validation.texts().count > 1 && !isUnknownUser(script.user)
@@ -46,7 +62,7 @@ enum ConversionFiles {
   }
 
   /// The path of a script's copy beside `file`; `path` itself if there is no copy, or if `file` is this host's own.
-  private static func localPath(of path: String, namedIn file: String) -> String {
+  private func localPath(of path: String, namedIn file: String) -> String {
     if file.hasPrefix(keepalivedDirectory) { return path }
     let base = directory(of: file) ?? ""
     let relativePath = String(path.trimmingPrefix(keepalivedDirectory))
@@ -54,12 +70,12 @@ enum ConversionFiles {
     return [base + relativePath, base + name].first(where: fileExists) ?? path
   }
 
-  private static func isUnknownUser(_ user: String?) -> Bool {
+  private func isUnknownUser(_ user: String?) -> Bool {
     guard let user else { return false }
     return Account(named: user) == nil
   }
 
-  private static func lacksInterpreterLine(_ path: String) -> Bool {
+  private func lacksInterpreterLine(_ path: String) -> Bool {
     guard let head = SmallFile.head(path) else { return false }
     let isBinary = head.contains(0)
     return !isBinary && !head.starts(with: "#!".utf8)
@@ -71,7 +87,7 @@ enum ConversionFiles {
   ///
   /// A relative pattern starts in the directory of `file`. The files are usually copies from other hosts, so
   /// /etc/keepalived means the directory of the main file.
-  static func includes(_ pattern: String, of file: String, main: String) -> [KeepalivedSource] {
+  func includes(_ pattern: String, of file: String, main: String) -> [KeepalivedSource] {
     guard pattern.hasPrefix("/") else { return files(matching: pattern, beside: file) }
     let copies = files(matching: relativePart(of: pattern), beside: main)
     if copies.isEmpty, main.contains(keepalivedDirectory) { return files(matching: pattern) }
@@ -79,16 +95,16 @@ enum ConversionFiles {
   }
 
   /// The part of an absolute pattern below keepalived's directory, or else its last two components.
-  private static func relativePart(of pattern: String) -> String {
+  private func relativePart(of pattern: String) -> String {
     if let range = pattern.firstRange(of: "/keepalived/") { return String(pattern[range.upperBound...]) }
     return pattern.split(separator: "/").suffix(2).joined(separator: "/")
   }
 
-  private static func files(matching pattern: String, beside file: String) -> [KeepalivedSource] {
+  private func files(matching pattern: String, beside file: String) -> [KeepalivedSource] {
     files(matching: (directory(of: file) ?? "./") + pattern)
   }
 
-  private static func files(matching pattern: String) -> [KeepalivedSource] {
+  private func files(matching pattern: String) -> [KeepalivedSource] {
     var found = glob_t()
     defer { globfree(&found) }
     guard glob(pattern, GLOB_BRACE, nil, &found) == 0 else { return [] }
@@ -96,16 +112,17 @@ enum ConversionFiles {
       guard let match = found.gl_pathv[index] else { return nil }
       let name = String(cString: match)
       guard let bytes = SmallFile.head(name, limit: SmallFile.maxTextSize) else { return nil }
+      recordIfPrivate(name)
       return KeepalivedSource(file: name, text: String(decoding: bytes, as: UTF8.self))
     }
   }
 
   // MARK: Paths
 
-  private static func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }
+  private func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 
   /// The directory in a path, with its final slash; nil if the path is only a name.
-  private static func directory(of file: String) -> String? {
+  private func directory(of file: String) -> String? {
     guard let slash = file.lastIndex(of: "/") else { return nil }
     return String(file[...slash])
   }

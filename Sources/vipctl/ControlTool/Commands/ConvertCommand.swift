@@ -39,24 +39,32 @@ struct ConvertCommand: ParsableCommand {
 
   @Option(
     name: .shortAndLong,
-    help: ArgumentHelp("Write the cluster file to this path, which must not exist.", valueName: "path"))
+    help: ArgumentHelp(
+      "Write the cluster file to this path, which must not exist.",
+      discussion: "Its mode is 600 if it has `signing`, or if not everyone can read the input.", valueName: "path"))
   var output: String?
 
   func run() throws {
     let addresses = try givenAddresses()
+    let inputs = ConversionFiles()
     var hosts: [KeepalivedHost] = []
-    for argument in files { hosts.append(try host(argument, after: hosts)) }
+    for argument in files { hosts.append(try host(argument, after: hosts, from: inputs)) }
     guard Set(hosts.map(\.name)).count == hosts.count else {
       throw ValidationError("two hosts have the same name; give each as NAME=FILE")
     }
     let conversion = KeepalivedConversion(
-      of: hosts, cluster: cluster, addresses: addresses, inspector: ConversionFiles.inspector)
+      of: hosts, cluster: cluster, addresses: addresses, inspector: inputs.inspector)
     // The findings are printed only in a run that has all the hosts' addresses.
     guard conversion.questions.isEmpty else { throw CommandFailure(message(forMissingAddresses: conversion.questions)) }
     for finding in conversion.findings { Terminal.report("\(finding)") }
     guard let configuration = conversion.configuration else { throw CommandFailure("no cluster file was generated") }
-    let mayContainKeys = configuration.signing != nil
-    try write(conversion.text, mode: mayContainKeys ? 0o640 : 0o644)
+    let privateInput = inputs.privatePaths.withLock { $0.first }.map { "not everyone can read \($0)" }
+    let causeOfPrivacy = configuration.signing == nil ? privateInput : "`signing` may contain keys"
+    try write(conversion.text, mode: causeOfPrivacy == nil ? 0o644 : 0o600)
+    if let output, let causeOfPrivacy {
+      let advice = "after you copy it to a node, let vipd read it: \(ClusterFile.repair(ClusterFile.standardPath))"
+      Terminal.report("note: \(output) has mode 600, because \(causeOfPrivacy) (\(advice))")
+    }
     if configuration.needsKey {
       Terminal.report("note: the nodes also need a cluster key (\(KeyLocation.advice))")
     }
@@ -77,15 +85,18 @@ struct ConvertCommand: ParsableCommand {
 
   /// Reads the host that an argument names: `NAME=FILE`, or only a file. Without a name, the file's `router_id` is
   /// used.
-  private func host(_ argument: String, after hosts: [KeepalivedHost]) throws -> KeepalivedHost {
+  private func host(_ argument: String, after hosts: [KeepalivedHost], from inputs: ConversionFiles) throws
+    -> KeepalivedHost
+  {
     let parts = argument.split(separator: "=", maxSplits: 1).map(String.init)
     let hasName = parts.count == 2 && !parts[0].contains("/")
     let path = hasName ? parts[1] : argument
     let givenName = hasName ? parts[0] : nil
     guard let text = SmallFile.text(path) else { throw CommandFailure("\(path): \(systemError(errno))") }
+    inputs.recordIfPrivate(path)
     let source = KeepalivedSource(file: path, text: text)
     let file = KeepalivedFile(reading: source, configurationID: givenName ?? "") { pattern, includingFile in
-      ConversionFiles.includes(pattern, of: includingFile, main: path)
+      inputs.includes(pattern, of: includingFile, main: path)
     }
     // Many files have the router_id of an example.
     let isRouterIDTaken = hosts.contains { $0.name == file.routerID }

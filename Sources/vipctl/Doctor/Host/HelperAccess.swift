@@ -51,7 +51,7 @@ public struct HelperAccess {
 
 /// Whether the user can read the file. Nil if there is no such user, or if the doctor is not root. All of vipd's
 /// processes are in the group vipd.
-func canRead(_ path: String, as user: String) -> Bool? {
+public func canRead(_ path: String, as user: String) -> Bool? {
   guard let account = Account(named: user)?.inHelper else { return nil }
   let result = Mutex<Bool?>(nil)
   // A separate thread takes on the user's identity for file access, so that the rest of the doctor stays root.

@@ -1,0 +1,88 @@
+import TestTraits
+import Testing
+import TextOutput
+
+/// `vipctl convert` as an admin runs it. KeepalivedConversionTests checks the contents of its result.
+@Suite(.timeLimit(.minutes(2)), .usesRealTime) struct ConvertCommandTests {
+  /// Creates `in/main.conf`, and the included file and the script that it names.
+  private static let setUp = """
+    mkdir in
+    echo 'vrrp_script db {
+      script "/etc/keepalived/check.sh -psecret"
+    }' >in/more.conf
+    printf '#!/bin/sh\\npgrep mysqld\\n' >in/check.sh
+    echo 'include more.conf
+    vrrp_instance VI_1 {
+      interface eth0
+      virtual_router_id 51
+      priority 100
+      virtual_ipaddress {
+        10.0.10.39/24
+      }
+      track_script {
+        db
+      }
+    }' >in/main.conf
+    """
+  private static let convert =
+    #""$0" convert a=in/main.conf b=in/main.conf --address a=10.0.10.31 --address b=10.0.10.32"#
+
+  /// Runs lines for the shell in a directory that has the files, with vipctl as `$0`.
+  private func run(_ lines: String...) async throws -> RunResult {
+    let directory = #"umask 022; work=$(mktemp -d /tmp/vipctl-XXXXXX); trap 'rm -r $work' EXIT; cd $work; chmod 755 ."#
+    let script = ([directory, Self.setUp] + lines).joined(separator: "\n")
+    return try await runProgram("/bin/sh", ["-ec", script, vipctlPath], environment: ["PATH=/usr/bin:/bin"])
+  }
+
+  private func expectOutput(after change: String, isPrivateBecause cause: String?) async throws {
+    let run = try await run(change, Self.convert + " --output vipd.yaml", "stat --format %a vipd.yaml")
+    let notes = run.errors.split(separator: "\n").filter { $0.contains("mode 600") }
+    #expect(run.output == (cause == nil ? "644\n" : "600\n"), "\(run.errors)")
+    #expect(notes.count == (cause == nil ? 0 : 1))
+    if let cause { #expect(notes.allSatisfy { $0.contains(cause) && $0.contains("chown root:vipd") }) }
+  }
+
+  @Test(
+    "The output is private if any input is, or if it has `signing`",
+    arguments: [
+      ("true", nil), ("touch in/unread; chmod 600 in/unread", nil), ("rm in/check.sh", nil),
+      ("chmod 600 in/main.conf", "in/main.conf"), ("chmod 640 in/more.conf", "in/more.conf"),
+      ("chmod 700 in/check.sh", "in/check.sh"),
+      ("mv in/more.conf in/real; chmod 600 in/real; ln -s real in/more.conf", "in/more.conf"),
+      (#"sed -i 's|priority 100|&\nauth_hmac {\nkey 1 file:/etc/key\nactive_key 1\n}|' in/main.conf"#, "`signing`"),
+    ] as [(String, String?)])
+  func mode(change: String, cause: String?) async throws {
+    try await expectOutput(after: change, isPrivateBecause: cause)
+  }
+
+  @Test(
+    "A file below a private directory is private", .needsRoot,
+    arguments: ["chmod 700 in", "chmod 700 .; mkdir below; mv in below; cd below"])
+  func privateDirectory(change: String) async throws {
+    try await expectOutput(after: change, isPrivateBecause: "in/main.conf")
+  }
+
+  @Test("There is no note about the mode without --output")
+  func standardOutput() async throws {
+    let run = try await run("chmod 600 in/main.conf", Self.convert)
+    #expect(run.output.contains("-psecret") && !run.errors.contains("mode 600"))
+  }
+
+  @Test("A finding keeps its own line breaks")
+  func lineBreaks() async throws {
+    let run = try await run(#"printf 'virtual_server 10.0.10.39 80 {\n}\n' >>in/main.conf"#, Self.convert)
+    #expect(run.errors.contains(/\n *1\. remove the vrrp_instance/))
+  }
+
+  @Test("A file's terminal escapes are printed neither in findings nor in the request for addresses")
+  func printsNoEscapes() async throws {
+    let escape = #"$(printf '\033]0;x\007')"#
+    let findings = try await run("echo \"unknown\(escape)\" >>in/main.conf", Self.convert)
+    let request = try await run(
+      "sed -i \"s/eth0/eth\(escape)/\" in/main.conf", #""$0" convert a=in/main.conf b=in/main.conf"#)
+    #expect(findings.errors.contains("unknown ]0;x") && request.errors.contains("placeholders in:\nvipctl convert"))
+    for output in [findings.errors, findings.output, request.errors] {
+      #expect(output.split(separator: "\n").allSatisfy { printable(String($0)) == $0 })
+    }
+  }
+}
