@@ -19,10 +19,12 @@ public struct FileTrust {
     case refused(String)
   }
 
-  /// The user of a script, who is trusted besides root; nil for other files.
-  private var account: Account?
+  /// The user who is trusted besides root; nil if there is none.
+  private var account: (id: uid_t, name: String)?
   /// Whether messages cut a path at its first whitespace, because a password may follow.
   private var hidesArguments = false
+  /// Whether messages say how to repair a wrong owner or mode.
+  private var suggestsRemedy = true
 
   /// The maximum number of symbolic links in a path, as in the kernel. path_resolution(7)
   private static let maxLinks = 40
@@ -32,8 +34,17 @@ public struct FileTrust {
   public init() {}
 
   init(of account: Account, hidesArguments: Bool) {
-    self.account = account
+    self.account = (account.id, account.name)
     self.hidesArguments = hidesArguments
+  }
+
+  /// Trusts root and this process's user. It suggests neither chown nor chmod, because whoever has opened the file
+  /// before that can still write to it.
+  public static var ofCaller: FileTrust {
+    var trust = FileTrust()
+    trust.account = (geteuid(), Account.ownName)
+    trust.suggestsRemedy = false
+    return trust
   }
 
   /// Why the file is not safe, with the fix.
@@ -121,16 +132,17 @@ public struct FileTrust {
 
   private func problem(with file: stat, isWritableByOthers: Bool, at path: String) -> String? {
     let cause = cause(at: path)
+    func refusal(_ remedy: String) -> String { suggestsRemedy ? "\(cause) (\(remedy))" : cause }
     func fix(_ command: String) -> String { shown(path) == path ? "\(command) \(path.shellWord)" : "see vipctl check" }
     guard file.st_uid == 0 || file.st_uid == account?.id else {
       let remedy =
         file.st_mode & S_IFMT == S_IFDIR ? "move the file to a directory owned by root" : fix("chown -h root")
-      guard account != nil else { return "\(cause) (only if you trust the file's content: \(remedy))" }
-      return "\(cause) (\(remedy), or run it as its owner with `user: \(userName(file.st_uid))`)"
+      guard account != nil else { return refusal("only if you trust the file's content: \(remedy)") }
+      return refusal("\(remedy), or run it as its owner with `user: \(userName(file.st_uid))`")
     }
     // In a sticky directory, others cannot replace what is not theirs.
     let isSticky = file.st_mode & S_IFMT == S_IFDIR && file.st_mode & S_ISVTX != 0
-    return isWritableByOthers && !isSticky ? "\(cause) (\(fix("chmod go-w")))" : nil
+    return isWritableByOthers && !isSticky ? refusal(fix("chmod go-w")) : nil
   }
 
   /// Whether an untrusted user may have write permission. With an ACL, the group's bits are the most that the ACL

@@ -18,7 +18,7 @@ struct DoctorCommand: AsyncParsableCommand {
     discussion: """
       Checks capabilities, kernel settings, networkd and NetworkManager. Listens on the network for other routers with the cluster's \
       VRIDs, and for peers with different settings. Queries vipd, if it is running, for the state of the other nodes. \
-      If vipd is not running, this command runs each health check once, including your scripts. As root, it does so only if no other user can change the cluster file. It changes nothing itself, except that the interface is promiscuous while it listens. \
+      If vipd is not running, this command runs each health check once, including your scripts. It does so only if nobody but you and root can change the cluster file. It changes nothing itself, except that the interface is promiscuous while it listens. \
       Some checks need root.
 
       Exit codes: 0 no problem found, though there may be notes; 1 the checks failed; 2 something may fail (warnings); \
@@ -66,18 +66,20 @@ struct DoctorCommand: AsyncParsableCommand {
       findings.removeAll { $0.kind == .nonlocalBind }
       findings = findings.map { $0.inContainer(file: path) }
     }
+    let trackers = (try? file.get().outcome.configuration?.trackers) ?? []
     let page = DoctorPage(
-      findings: findings, file: path, hasDaemon: status != nil, width: Terminal.outputWidth, style: color.style)
+      findings: findings, file: path, trackers: trackers.map(\.name.rawValue), hasDaemon: status != nil,
+      width: Terminal.outputWidth, style: color.style)
     Terminal.write(json ? try JSON.document(findings) : page.text)
     if findings.exitCode != 0 { throw ExitCode(findings.exitCode) }
   }
 
-  /// Reads and parses a cluster file. As root, also finds out whether another user can have written it.
+  /// Reads and parses a cluster file, and finds out whether anyone but root and the caller can have written it.
   private static func read(_ path: String) -> Reading {
     Reading { () throws(UnreadableFile) in
       var trustProblem: String?
       let bytes = try ClusterFile.bytes(ofFileAt: path) { opened in
-        if geteuid() == 0 { trustProblem = FileTrust().problem(with: path, opened: opened) }
+        trustProblem = FileTrust.ofCaller.problem(with: path, opened: opened)
       }
       let outcome = ClusterFile.parse(bytes: bytes, fileName: path, localOnly: HostInterface.all().localOnlyAddresses)
       return (outcome, trustProblem)

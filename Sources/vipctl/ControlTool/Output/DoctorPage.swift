@@ -10,6 +10,8 @@ struct DoctorPage {
 
   let findings: [Problem]
   let file: String
+  /// The names of the file's health checks.
+  let trackers: [String]
   let hasDaemon: Bool
   let width: Int
   let style: TextStyle
@@ -18,7 +20,10 @@ struct DoctorPage {
   var text: String { (findings.merged.map(page) + [summary]).joined(separator: "\n") }
 
   private var summary: String {
-    let suffix = hasDaemon ? "" : "; without vipd's status, the cluster and the firewall were not checked"
+    let skipped = findings.filter { $0.kind == .notChecked }.compactMap(\.subject)
+    var suffix = skipped.contains(where: trackers.contains) ? "; some health checks were not run" : ""
+    if skipped.contains(Doctor.allChecks) { suffix = "; the health checks were not run" }
+    if !hasDaemon { suffix += "; without vipd's status, the cluster and the firewall were not checked" }
     let counts = Problem.Severity.allCases.reversed().compactMap { severity -> String? in
       let count = findings.merged.count { $0.severity == severity }
       guard count > 0 else { return nil }

@@ -46,9 +46,11 @@ struct CheckFindings {
 
   private func untrustedFileNote(because problem: String) -> Problem {
     Problem(
-      .notChecked, .note, "health checks", seen: "the doctor has run none of this file's checks: \(problem)",
-      why: "whoever can change the cluster file could use its checks to become root",
-      advice: "to have them run, make a copy that only root can change, review it, and pass it with --config", fix: [])
+      .notChecked, .note, Doctor.allChecks, seen: "the doctor has run none of this file's checks: \(problem)",
+      why: "whoever can change the cluster file could use its checks to act as \(Account.ownName)",
+      advice:
+        "to have them run, make a copy that only \(Account.ownName) can change, review it, and pass it with --config",
+      fix: [])
   }
 
   private func sandboxNote(for trackers: [String]) -> Problem {

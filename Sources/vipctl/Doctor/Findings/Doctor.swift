@@ -16,6 +16,8 @@ public struct Doctor: Sendable {
   private let maxEventAge: Duration
   /// Time to listen on the network; zero to skip it.
   public let listening: Duration
+  /// The subject of a finding about all health checks.
+  public static let allChecks = "health checks"
   /// Limits the memory during a flood. 255 virtual routers send as many in 25 s.
   private static let maxObservations = 20_000
 

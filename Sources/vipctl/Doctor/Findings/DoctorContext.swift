@@ -16,7 +16,7 @@ public struct DoctorContext: Sendable {
     /// The digest of the file's content, from `ClusterFile.Outcome`.
     var digest: String
     var warnings: [Diagnostic]
-    /// Why root must neither run this file's checks nor ask their sockets; nil if it may, or the doctor is not root.
+    /// Why the doctor must neither run this file's checks nor ask their sockets; nil if it may.
     var trustProblem: String?
 
     public init(path: String, digest: String, warnings: [Diagnostic] = [], trustProblem: String? = nil) {

@@ -31,7 +31,9 @@ struct ScriptFindings {
   /// An error if the script cannot work, and a warning if it may not.
   private func failure(of script: Script) -> Problem? {
     let validation = ScriptValidation(script.command, user: script.user)
-    let fileProblem = validation.problem(withClusterFile: context.file.path)
+    // Another user could keep the file open after a chown.
+    let copyAdvice = context.file.trustProblem.map { "\($0) (use a reviewed copy that only root can change)" }
+    let fileProblem = validation.problem(withClusterFile: context.file.path).map { copyAdvice ?? $0 }
     let certainProblem = validation.problem ?? fileProblem
     guard let problem = certainProblem ?? validation.hiddenArgument else { return nil }
     let program = ScriptCommand(script.command).programOfShellLine ?? script.command[0]

@@ -59,6 +59,11 @@ struct ChosenPathTests {
     server.serve_forever()
     """#
 
+  private func startTracingServer(in cluster: Cluster) async throws {
+    let server = try cluster["n1"].spawn("/usr/bin/python3", ["-c", Self.tracingServer])
+    try await cluster.wait(until: "the server listens") { server.log.contains("ready") }
+  }
+
   /// Runs the doctor at the end of a line for the shell, which begins in /run.
   private func examine(_ file: String, after line: String, in cluster: Cluster) throws -> DoctorTestbed.Examination {
     try DoctorTestbed(testbed: cluster.testbed)
@@ -81,8 +86,7 @@ struct ChosenPathTests {
       try node.perform(
         "cd /run", "install -m 666 /dev/null trace", "mkdir -m 1777 shared", "mkdir user", "cp vipd.yaml user",
         "chown -R daemon user")
-      let server = try node.spawn("/usr/bin/python3", ["-c", Self.tracingServer])
-      try await cluster.wait(until: "the server listens") { server.log.contains("ready") }
+      try await startTracingServer(in: cluster)
       for (line, file) in untrusted {
         let findings = try examine(file, after: line, in: cluster).findings
         #expect(findings.filter { $0.subject == "health checks" }.map(\.severity) == [.note], "\(line)")
@@ -92,6 +96,49 @@ struct ChosenPathTests {
         #expect(try !examine(file, after: line, in: cluster).findings.contains { $0.subject == "health checks" })
         let trace = try node.shell("cat /run/trace; : >/run/trace")
         #expect(["root\n", "script\n", "DELETE /http", "/containers/"].allSatisfy(trace.contains), "\(line) \(trace)")
+      }
+    }
+  }
+
+  @Test("For every caller, the doctor runs checks only from a file that nobody but root and the caller can change")
+  func fileOfAnotherUser() async throws {
+    // The directory and its file have the owner, and the modes that the umask leaves. User 2999 has no name.
+    let cases = [
+      (caller: "alice", owner: "bob:bob", umask: "022", isTrusted: false),
+      (caller: "alice", owner: "alice:bob", umask: "002", isTrusted: false),
+      (caller: "alice", owner: "root:root", umask: "000", isTrusted: false),
+      (caller: "root", owner: "alice:alice", umask: "022", isTrusted: false),
+      (caller: "alice", owner: "alice:alice", umask: "022", isTrusted: true),
+      (caller: "alice", owner: "alice:alice", umask: "002", isTrusted: true),
+      (caller: "alice", owner: "root:root", umask: "022", isTrusted: true),
+      (caller: "2999", owner: "2999:2999", umask: "022", isTrusted: true),
+      (caller: "root", owner: "root:root", umask: "022", isTrusted: true),
+    ]
+    try await Cluster.with(Self.tracedFile, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      let node = cluster["n1"]
+      try node.addAccounts()
+      try node.write(cluster.fileText, toRun: "vipd.yaml")
+      try await startTracingServer(in: cluster)
+      try node.perform("install -m 666 /dev/null /run/trace", "chmod 666 /run/root.sock")
+      for example in cases {
+        try node.perform(
+          "cd /run", "rm -rf home", "umask \(example.umask)", "mkdir home", "cat vipd.yaml >home/vipd.yaml",
+          "chown -R \(example.owner) home")
+        let caller = ["--reuid", example.caller, "--regid", example.caller, "--clear-groups"]
+        let doctor = [try Programs.beside("vipctl"), "doctor", "--config", "/run/home/vipd.yaml", "--listen", "0"]
+        let page = try node.run("setpriv", caller + doctor).output
+        let lastLine = try #require(page.split(separator: "\n").last)
+        let trace = try node.shell("cat /run/trace; : >/run/trace")
+        if example.isTrusted {
+          #expect(trace.contains("DELETE /http"), "\(example)")
+          // Only root can run a script.
+          #expect(lastLine.contains("health checks were not run") == (example.caller != "root"), "\(example)")
+          #expect(!lastLine.contains("the health checks were not run"), "\(example)")
+        } else {
+          let note = try #require(page.split(separator: "\n\n").first { $0.contains("note: health checks") })
+          #expect(trace == "" && lastLine.contains("the health checks were not run"), "\(example)")
+          #expect(note.contains("make a copy that only \(example.caller)") && !page.contains(/chown|chmod/))
+        }
       }
     }
   }
