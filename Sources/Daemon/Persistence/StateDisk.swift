@@ -64,7 +64,9 @@ final class StateDisk: Sendable {
   private var presentProblem: Problem? {
     let consequence = "so a restart of vipd may lose a drain and the history"
     if case .failure(let failureToOpen) = files {
-      return Problem(.stateDisk, "\(failureToOpen), \(consequence)", advice: "repair the disk, and restart vipd")
+      let linkRemedy = "root follows no link that another user can change; replace the link, or change STATE_DIRECTORY"
+      let remedy = failureToOpen.code == ELOOP ? linkRemedy : "repair the disk"
+      return Problem(.stateDisk, "\(failureToOpen), \(consequence)", advice: "\(remedy), and restart vipd")
     }
     guard let obstacle = state?.obstacle ?? history?.obstacle else { return nil }
     return Problem(.stateDisk, "\(obstacle), \(consequence)")

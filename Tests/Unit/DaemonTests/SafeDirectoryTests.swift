@@ -59,6 +59,8 @@ import Testing
     #expect(throws: PersistentFile.OpenFailure.self) {
       try PersistentFile("state.json", beside: socket, owner: (12, 12))
     }
+    let advice = try #require(StateDisk(beside: socket, owner: (12, 12)).examine()?.fix.advice)
+    #expect(advice.contains("root follows no link") && !advice.contains("disk"))
     #expect(rmdir(path("run")) == 0, "the directory is still empty")
   }
 }

@@ -45,7 +45,7 @@ struct StatusLayoutTests {
       try node.spawn(Programs.beside("vipd"), ["--config", file], environment: ["STATE_DIRECTORY": "/run/state"])
       try await cluster.awaitStatus(on: "n1", saying: "WARNING: n1 cannot save vipd's state; 10.0.10.39 is held", text)
 
-      guard option != "ro" else { return }
+      guard option != "ro" else { return try await cluster.awaitStatus(on: "n1", saying: "repair the disk") }
       try node.perform("rm /run/state/zero")
       try await cluster.wait(until: "the failed write is repeated") {
         try !node.shell("cat /run/state/history.jsonl").isEmpty
