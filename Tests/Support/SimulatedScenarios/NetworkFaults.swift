@@ -3,7 +3,7 @@ import Simulator
 import VRRP
 
 /// Random faults of single networks, unknown hosts, and attackers, for some of the scenarios that ScenarioGenerator
-/// draws. The numbers are of their own, so that all other scenarios stay as they are.
+/// draws.
 struct NetworkFaults {
   private var random: SplitMix64
   private var scenario: Scenario

@@ -7,7 +7,7 @@ import VRRP
 
 /// Generates scenarios. The same seed gives the same scenario.
 public struct ScenarioGenerator {
-  public enum FileKind {
+  enum FileKind {
     /// No key is set, and no reload changes that. Most users have this.
     case defaults
     /// Timers, priorities, weights, and other keys are drawn too.
@@ -49,10 +49,10 @@ public struct ScenarioGenerator {
     return scenario
   }
 
-  /// A scenario without scripts. Tests repeat some by their seeds, so those with a tuned file must stay as they are.
+  /// A scenario without scripts.
   ///
   /// - Parameter centiseconds: the advertisement interval of a tuned file. Default: a random one.
-  public static func baseScenario(seed: UInt64, _ fileKind: FileKind, centiseconds: Int? = nil) -> Scenario {
+  private static func baseScenario(seed: UInt64, _ fileKind: FileKind, centiseconds: Int?) -> Scenario {
     var generator = ScenarioGenerator(seed: seed, fileKind, centiseconds: centiseconds)
     generator.drawSchedule()
     return NetworkFaults.add(to: generator.scenario, calm: generator.settling + generator.backoff)

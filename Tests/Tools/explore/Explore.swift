@@ -5,18 +5,15 @@ import Simulator
 
 /// `explore FIRST-LAST`: simulates every seed of a range with all checkers, and prints the progress and the failures.
 /// ExplorationTests does the same for a fixed set of seeds. `explore FILE` runs one scenario, and prints the
-/// transcript. `explore base SEED` does that for the base scenario of a seed, as the regression seeds need.
+/// transcript.
 @main struct Explore {
   static func main() {
     let words = CommandLine.arguments.dropFirst()
     if let path = words.first, path.hasSuffix(".txt") { run(scenario(in: path)) }
-    if words.first == "base", let seed = words.last.flatMap({ UInt64($0) }) {
-      run(ScenarioGenerator.baseScenario(seed: seed, .tuned))
-    }
     if words.first == "twice", let seed = words.last.flatMap({ UInt64($0) }) { runTwice(seed) }
     if words.first == "digest", let seeds = words.last.flatMap(range(of:)) { printDigests(of: seeds) }
     guard let range = range(of: words.first ?? "1-20000"), words.count <= 1 else {
-      fail("usage: explore [[digest] FIRST-LAST | base SEED | twice SEED | FILE.txt], for example: explore 1-20000")
+      fail("usage: explore [[digest] FIRST-LAST | twice SEED | FILE.txt], for example: explore 1-20000")
     }
     let (failures, verdicts) = explore(range)
     for failure in failures.prefix(reportLimit) { print(report(failure)) }
