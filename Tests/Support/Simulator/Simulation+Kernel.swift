@@ -247,11 +247,13 @@ extension Simulation {
     for other in hosts.indices where other != node && hosts[other].watched.contains(announcement.address) {
       carry(frame, announcement.address.family, from: node, to: other, on: announcement.interfaceIndex)
     }
-    let holder = hosts.first { $0.hardwareAddresses.contains(announcement.hardwareAddress) }?.name ?? hosts[node].name
+    let owner = announcement.hardwareAddress.host
+    let holder = hosts.indices.contains(owner) ? hosts[owner].name : "an unknown host"
     trace.append(
       .announced(
         Announcement(
-          node: hosts[node].name, holder: holder, vrid: vrid, address: announcement.address, passages: passages)))
+          node: hosts[node].name, holder: holder, vrid: vrid, address: announcement.address,
+          passages: passages)))
   }
 
   /// Asks which other host has an address. The kernel of that host responds.
@@ -330,8 +332,11 @@ extension MACAddress {
     return address
   }
 
+  /// The number of the host that has this address, or has had it.
+  var host: Int { Int(bytes[5]) }
+
   /// Another address for the same interface.
-  var next: MACAddress { .simulated(Int(bytes[5]), interface: Int(bytes[4]) + 1, generation: bytes[3] &+ 1) }
+  var next: MACAddress { .simulated(host, interface: Int(bytes[4]) + 1, generation: bytes[3] &+ 1) }
 
   /// Belongs to hosts that are not members.
   public static let unknownHost = MACAddress.simulated(255, interface: 256)

@@ -82,7 +82,7 @@ public struct Sending: Sendable, Hashable {
 /// A gratuitous ARP or an unsolicited neighbor advertisement.
 public struct Announcement: Sendable, Hashable {
   public var node: String
-  /// The node that has the address, according to this frame: `node`, unless it announces for another one.
+  /// The host whose hardware address the frame names: `node`, another node, or "an unknown host".
   public var holder: String
   public var vrid: VRID
   public var address: IPAddress
