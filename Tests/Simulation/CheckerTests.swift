@@ -13,12 +13,15 @@ struct CheckerHarness {
   let addresses: [VirtualAddress]
   let blueprint: Blueprint
 
-  init(preempt: String = "true", more: String = "") throws {
+  /// - Parameter thirdPriority: adds the node c.
+  init(preempt: String = "true", more: String = "", thirdPriority: Int? = nil) throws {
+    let members = "a:200,b:100" + (thirdPriority.map { ",c:\($0)" } ?? "")
     let scenario = try Scenario(
       text: """
         node a 10.0.0.1
         node b 10.0.0.2
-        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 preempt \(preempt) track t:-150 \(more)
+        \(thirdPriority == nil ? "" : "node c 10.0.0.3")
+        router r vrid 1 addresses 10.0.0.9/24 members \(members) preempt \(preempt) track t:-150 \(more)
         client laptop
         """)
     blueprint = scenario.blueprint
@@ -101,6 +104,22 @@ struct CheckerTests {
     }
     steps.append((5000 + delay, advertisement))
     #expect(harness.violations(of: AdvertisementChecker(), steps, unit: .milliseconds(1)).isEmpty == isAllowed)
+  }
+
+  @Test(
+    "A recovered holder may keep its lower priority only during a handover",
+    arguments: [(true, 50, true), (true, 49, false), (false, 50, false)])
+  func priorityDuringHandover(isTransferring: Bool, priority: Int, isAllowed: Bool) throws {
+    var harness = try CheckerHarness()
+    let steps: [(Int, [TraceEvent])] = [
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")),
+      (4, [.noticed("a", .tracker("t", isUp: false)), harness.sends("a", priority: 50, to: "b")]),
+      (4, [.handover("a", harness.vrid, isPreparing: false, isTransferring: true)]),
+      (4, [.noticed("a", .tracker("t", isUp: true))]),
+      (4, [.handover("a", harness.vrid, isPreparing: false, isTransferring: isTransferring)]),
+      (5, [harness.sends("a", priority: priority, to: "b")]),
+    ]
+    #expect(harness.violations(of: AdvertisementChecker(), steps).isEmpty == isAllowed)
   }
 
   @Test("A lasting demotion is reported, unless the port is still closed", arguments: [true, false])
@@ -324,6 +343,68 @@ struct CheckerTests {
       ]
       #expect(harness.violations(of: HandOverChecker(), steps).count == 1)
     }
+  }
+
+  /// What has happened to the third node, c.
+  enum ThirdNode { case neverHeard, heardAndKilled, neverBooted }
+
+  @Test(
+    "A handover may take four intervals only if a better peer's host is up, and its vipd was never heard",
+    arguments: [
+      (ThirdNode.neverHeard, 150, 4170, true), (.neverHeard, 150, 4200, false), (.neverHeard, 90, 4170, false),
+      (.heardAndKilled, 150, 4170, false), (.neverBooted, 150, 4170, false),
+    ])
+  func plainVRRPFirst(third: ThirdNode, priority: Int, milliseconds: Int, isAllowed: Bool) throws {
+    var harness = try CheckerHarness(thirdPriority: priority)
+    var steps = [(0, harness.starts("a") + harness.starts("b"))]
+    if third != .neverBooted {
+      steps += [(0, harness.starts("c")), (third == .neverHeard ? 0 : 2500, [.incident(.kill("c"))])]
+    }
+    steps += [
+      (3000, harness.rises("a")), (59_000, []), (60_000, [.noticed("a", .tracker("t", isUp: false))]),
+      (60_000 + milliseconds, harness.rises("b")),
+    ]
+    #expect(harness.violations(of: HandOverChecker(), steps, unit: .milliseconds(1)).isEmpty == isAllowed)
+  }
+
+  @Test("A holder that stops gets no four intervals for an unheard peer")
+  func stopBesideUnheardPeer() throws {
+    var harness = try CheckerHarness(thirdPriority: 150)
+    let steps: [(Int, [TraceEvent])] = [
+      (0, ["a", "b", "c"].flatMap(harness.starts)), (0, [.incident(.kill("c"))]),
+      (3, harness.rises("a")), (59, []), (60, [.noticed("a", .stopped)]), (64, harness.rises("b")),
+    ]
+    #expect(harness.violations(of: HandOverChecker(), steps).count == 1)
+  }
+
+  /// What a checker reports if b takes over this long after the death of a's host.
+  private func violations(of checker: some Checker, hasUnknownHost: Bool, isIsolated: Bool, milliseconds: Int) throws
+    -> [String]
+  {
+    var harness = try CheckerHarness(more: "address-interface eth1")
+    let steps: [(Int, [TraceEvent])] = [
+      (0, harness.starts("a") + harness.starts("b")), (3000, harness.rises("a")),
+      (4000, [.incident(.on(network: "eth1", .unknownHost(isThere: true)))]),
+      (5000, [.incident(.on(network: "eth1", .unknownHost(isThere: hasUnknownHost)))]),
+      (6000, [.noticed("b", .link(isUp: !isIsolated))]), (199_000, []), (200_000, [.incident(.crash("a"))]),
+      (200_000 + milliseconds, harness.rises("b")),
+    ]
+    return harness.violations(of: checker, steps, unit: .milliseconds(1))
+  }
+
+  @Test(
+    "A standby may wait for a dead host's lease only if an unknown host replies, and VRRP's network is down",
+    arguments: [true, false], [true, false])
+  func leaseOfDeadHost(hasUnknownHost: Bool, isIsolated: Bool) throws {
+    func accepts(_ checker: some Checker, after time: Int) throws -> Bool {
+      try violations(of: checker, hasUnknownHost: hasUnknownHost, isIsolated: isIsolated, milliseconds: time).isEmpty
+    }
+    let mayWait = hasUnknownHost && isIsolated
+    #expect(try accepts(HandOverChecker(), after: 6350) == mayWait)
+    #expect(try !accepts(HandOverChecker(), after: 6400))
+    // The settling time is 12 s, and begins after the lease of 5 s.
+    #expect(try accepts(StabilityChecker(), after: 17_000) == mayWait)
+    #expect(try !accepts(StabilityChecker(), after: 17_100))
   }
 
   /// The loser announced the address last, and the winner does not correct it.

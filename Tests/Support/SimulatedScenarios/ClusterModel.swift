@@ -34,8 +34,10 @@ public struct ClusterModel: Sendable {
   /// Whether an unknown host has replied to probes for the addresses. If vipd is down on some node, standbys may
   /// mistake those replies for that node's unexpired lease.
   private(set) var hasSeenUnknownHost = false
+  /// The networks on which an unknown host replies to probes for the addresses now.
+  private var networksWithUnknownHost: Set<String> = []
   private(set) var stalledUntil = Instant(sinceBoot: .zero)
-  /// When the last killed vipd's lease has ended for sure. Until then, a Backup may wait for it.
+  /// When the lease of the last holder that seems to reply has ended for sure. Until then, a Backup may wait for it.
   private(set) var leaseEnd = Instant(sinceBoot: .zero)
   /// Until when a holder may be waiting in the prepare step of a handover for a successor that has just died.
   private(set) var readinessEnd = Instant(sinceBoot: .zero)
@@ -70,6 +72,15 @@ public struct ClusterModel: Sendable {
   /// An isolated holder keeps the addresses until another host claims them.
   public func isIsolated(_ node: NodeModel, _ vrid: VRID) -> Bool {
     !node.knowsLink && node.configuration(of: vrid)?.addresses.allSatisfy { $0.interface != nil } == true
+  }
+
+  /// Whether a standby would take an unknown host's replies for those of a dead holder, until the lease has ended. It
+  /// needs the VRRP network to find out that the holder's host is gone. ElectionRules.md, lease-wait rule
+  func isMisledByUnknownHost(_ node: NodeModel, _ vrid: VRID) -> Bool {
+    guard node.isRunning, isIsolated(node, vrid), let addresses = node.configuration(of: vrid)?.addresses else {
+      return false
+    }
+    return addresses.compactMap(\.interface).contains(where: networksWithUnknownHost.contains)
   }
 
   /// Whether two nodes were on the VRRP network together for long enough to exchange hellos. Until then, they cannot
@@ -162,7 +173,8 @@ extension ClusterModel {
     case .script(let name, let vrid, let role): change(name) { $0.scriptRuns[vrid, default: []].append(role) }
     case .learned(let client, let address, let node):
       neighbors[client, default: [:]][address] = node
-    case .handover(let name, let vrid, let isPreparing):
+    case .handover(let name, let vrid, let isPreparing, let isTransferring):
+      change(name) { if isTransferring { $0.transferring.insert(vrid) } else { $0.transferring.remove(vrid) } }
       change(name) { if isPreparing { $0.preparing.insert(vrid) } else { $0.preparing.remove(vrid) } }
       if !isPreparing {
         readinessEnd = min(readinessEnd, time)
@@ -204,7 +216,11 @@ extension ClusterModel {
         node.hasPower = true
         node.isPlainPeer = incident == .startPlain(name)
       }
-    case .crash(let name): change(name) { $0.losePower() }
+    case .crash(let name):
+      let held = self[name]?.active.keys.map(\.self) ?? []
+      change(name) { $0.losePower() }
+      let isAwaited = held.contains { vrid in nodes.contains { isMisledByUnknownHost($0, vrid) } }
+      if isAwaited { leaseEnd = time + longestLease }
     case .kill(let name):
       if self[name]?.active.isEmpty == false { leaseEnd = time + longestLease }
       change(name) {
@@ -231,7 +247,7 @@ extension ClusterModel {
     case .on(let network, let incident): take(incident, on: network)
     case .reload(_, let configurations): networks.add(configurations)
     case .newHardwareAddress(let name): forgetNeighbor(name, on: networks.names[0])
-    case .unknownHost: hasSeenUnknownHost = true
+    case .unknownHost: take(incident, on: networks.names[0])
     case .stop, .drain, .move, .resume, .flush, .tracker, .cut, .block, .partition, .heal, .quality,
       .linkQuality:
       break
@@ -245,6 +261,9 @@ extension ClusterModel {
     case .linkUp(let name) where network != networks.names[0]: change(name) { $0.downLinks.remove(network) }
     case .newHardwareAddress(let name): forgetNeighbor(name, on: network)
     case .attack(_, let duration) where network != networks.names[0]: attackEnd = max(attackEnd, time + duration)
+    case .unknownHost(let isThere):
+      hasSeenUnknownHost = true
+      if isThere { networksWithUnknownHost.insert(network) } else { networksWithUnknownHost.remove(network) }
     default: take(incident)
     }
   }

@@ -51,6 +51,8 @@ public struct NodeModel: Sendable {
   /// The virtual routers that are in the prepare step of a handover, during which the node still advertises its
   /// previous priority.
   public var preparing: Set<VRID> = []
+  /// The virtual routers that are in the transfer step of a handover, during which the node's priority does not rise.
+  var transferring: Set<VRID> = []
   /// See ``TraceEvent/Notice/ownTrouble(_:)``.
   public var hasOwnTrouble = false
   public var hasFirewall = false
@@ -139,6 +141,7 @@ extension NodeModel {
     isHanging = false
     active = [:]
     preparing = []
+    transferring = []
     hasOwnTrouble = false
   }
 }

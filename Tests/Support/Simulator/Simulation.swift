@@ -418,7 +418,8 @@ extension Simulation {
       let step = routers[index].election.phase.handover?.step
       guard step != hosts[node].handovers[vrid] else { continue }
       hosts[node].handovers[vrid] = step
-      trace.append(.handover(name, vrid, isPreparing: routers[index].election.phase.handover?.isTransferring == false))
+      let isTransferring = routers[index].election.phase.handover?.isTransferring == true
+      trace.append(.handover(name, vrid, isPreparing: step != nil && !isTransferring, isTransferring: isTransferring))
     }
     if exchange(&hosts[node].dampedUntil, with: dampedUntil) != dampedUntil {
       trace.append(.noticed(name, .damped(dampedUntil)))

@@ -33,8 +33,9 @@ public enum TraceEvent: Sendable, Hashable {
   case followed(String, VRID, StateName)
   /// The node's notify script starts.
   case script(String, VRID, role: String)
-  /// The node's handover has begun, ended, or reached another step. It `isPreparing` until the successor is ready.
-  case handover(String, VRID, isPreparing: Bool)
+  /// The node's handover has begun, ended, or reached another step. It `isPreparing` until the successor is ready, and
+  /// then `isTransferring` until it ends.
+  case handover(String, VRID, isPreparing: Bool, isTransferring: Bool)
   case installed(String, VRID, [VirtualAddress])
   case removed(String, VRID, [VirtualAddress])
   /// The kernel removed addresses because their lease ended.

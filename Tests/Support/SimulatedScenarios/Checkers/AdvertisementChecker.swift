@@ -9,15 +9,15 @@ struct AdvertisementChecker: Checker {
   private(set) var verdicts = 0
   /// When an Active Router last advertised.
   private var last: [Place: Instant] = [:]
-  /// The routers whose last advertisement had priority 0. Their hellos repeat that until their handover ends.
-  private var releasing: Set<Place> = []
+  /// The priority in each router's last advertisement. Its hellos repeat a priority 0 until its handover ends.
+  private var priorities: [Place: AdvertisedPriority] = [:]
   /// When the last priority 0 of each virtual router has arrived at the latest.
   private var releaseArrivals: [VRID: Instant] = [:]
   /// The nodes that prepared a handover before this step.
   private var werePreparing: [String] = []
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
-    defer { recordReleases(step, model) }
+    defer { recordPriorities(step, model) }
     let missedAdvertisements = missedAdvertisements(step, model)
     defer { werePreparing = model.nodes.filter { !$0.preparing.isEmpty }.map(\.name) }
     return missedAdvertisements + wrongAdvertisements(step, model)
@@ -52,14 +52,14 @@ struct AdvertisementChecker: Checker {
     return min(arrival, advertisement + rateLimit)
   }
 
-  private mutating func recordReleases(_ step: Step, _ model: ClusterModel) {
+  private mutating func recordPriorities(_ step: Step, _ model: ClusterModel) {
     for event in step.trace {
       switch event {
-      case .sent(let sending) where sending.advertisement.priority == .releasing:
-        releasing.insert(Place(node: sending.sender, vrid: sending.advertisement.vrid))
-        releaseArrivals[sending.advertisement.vrid] = step.time + model.worstLatency
-      case .sent(let sending): releasing.remove(Place(node: sending.sender, vrid: sending.advertisement.vrid))
-      case .handover(let node, let vrid, _) where releasing.contains(Place(node: node, vrid: vrid)):
+      case .sent(let sending):
+        let advertisement = sending.advertisement
+        priorities[Place(node: sending.sender, vrid: advertisement.vrid)] = advertisement.priority
+        if advertisement.priority == .releasing { releaseArrivals[advertisement.vrid] = step.time + model.worstLatency }
+      case .handover(let node, let vrid, _, _) where priorities[Place(node: node, vrid: vrid)] == .releasing:
         releaseArrivals[vrid] = step.time + model.worstLatency
       default: break
       }
@@ -113,7 +113,10 @@ struct AdvertisementChecker: Checker {
     // Compare the priority only once all trackers have a result. A tracker without one counts as up only from the
     // second advertisement on.
     let isChecked = configuration.trackers.allSatisfy { node.trackers[$0.tracker] != nil }
-    if due != Int(priority.rawValue), !mayBeBlind, !node.hasOwnTrouble, isChecked,
+    // A priority never rises during a handover, even if a check recovers.
+    let isUnchanged = priorities[Place(node: node.name, vrid: advertisement.vrid)] == advertisement.priority
+    let isHeldBack = node.transferring.contains(advertisement.vrid) && isUnchanged && due ?? 0 > priority.rawValue
+    if due != Int(priority.rawValue), !mayBeBlind, !isHeldBack, !node.hasOwnTrouble, isChecked,
       !model.isIsolated(node, advertisement.vrid),
       !model.mayLackNetwork
     {

@@ -11,6 +11,9 @@ struct HandOverChecker: Checker {
   private var settled: [VRID: String] = [:]
   private var expectedTakeovers: [VRID: ExpectedTakeover] = [:]
 
+  /// The time that a holder gives a plain peer to respond, beyond the longest Active_Down_Interval.
+  private static let plainPeerResponseTime = Duration.milliseconds(170)
+
   private struct ExpectedTakeover {
     var candidates: [String]
     var latest: Instant
@@ -93,6 +96,9 @@ struct HandOverChecker: Checker {
       if let holder = model[name], isolated.contains(where: { !model.haveMet($0, holder) }) { continue }
       let waits = candidates.compactMap { wait(of: $0, vrid, loss, after: name, model) }
       guard var longest = waits.max() else { continue }
+      if loss == .word, let attempt = plainVRRPAttempt(by: name, before: candidates, vrid, model) {
+        longest = max(longest, attempt)
+      }
       // Allow for the lease-wait rule: candidates wait while a host still replies to probes for the addresses. That
       // happens after vipd was killed, or if the addresses were added manually.
       let isKill = if case .incident(.kill) = cause { true } else { false }
@@ -107,6 +113,28 @@ struct HandOverChecker: Checker {
         latest: model.time + longest + model.worstLatency * 5 + ClusterModel.helloDistance,
         cause: "\(cause)")
     }
+  }
+
+  /// How long a holder that still participates tries plain VRRP before it asks a member; nil if it has no reason to.
+  ///
+  /// It does so if a peer's host is up and outranks the candidates, but the holder has not met a vipd there. That
+  /// peer may run keepalived. ElectionRules.md, handover rule
+  private func plainVRRPAttempt(by name: String, before candidates: [String], _ vrid: VRID, _ model: ClusterModel)
+    -> Duration?
+  {
+    guard let holder = model[name], model.effectivePriority(holder, vrid) != nil,
+      let configuration = holder.configuration(of: vrid),
+      let best = candidates.compactMap({ model[$0] }).compactMap({ model.effectivePriority($0, vrid) }).max()
+    else { return nil }
+    let hasUnheardBetterPeer = configuration.families[0].peers.contains { peer in
+      guard let node = model[peer.node], let priority = peer.healthyPriority else { return false }
+      let repliesWithoutVipd = node.hasPower && node.hasLink && !node.isRunning
+      return priority.rawValue > best && repliesWithoutVipd && !model.haveMet(holder, node)
+    }
+    guard hasUnheardBetterPeer else { return nil }
+    let interval = configuration.interval.duration
+    let maxSkewTime = configuration.version == .v2 ? .seconds(1) : interval
+    return interval * 3 + maxSkewTime + Self.plainPeerResponseTime
   }
 
   /// The maximum time from a host's last reply to a probe until the takeover: half an interval.
@@ -130,6 +158,9 @@ struct HandOverChecker: Checker {
     // In version 2, Skew_Time is a fraction of one second instead of the interval. RFC 3768 §6.1
     let skew = (configuration.version == .v2 ? .seconds(1) : interval) * (256 - priority) / 256
     switch loss {
+    // After the lease, the probes must go unanswered for three quarters of an interval, and for at least 120 ms.
+    case .silence where model[holder]?.hasPower == false && model.isMisledByUnknownHost(node, vrid):
+      return model.longestLease + max(interval * 3 / 4, .milliseconds(120)) + skew
     case .silence: return interval * 3 + skew
     // The holder advertises again after 250/256 of an interval. At priority 6 or less, Skew_Time has not elapsed by
     // then, so the Backup's wait starts over.
