@@ -11,7 +11,7 @@ import VRRP
 /// priority to 1. A stop, a lost link, or a failed check with weight 0 lowers it to 0. A failed check moves the
 /// addresses only to a node whose priority is then higher.
 ///
-/// Comments cite the rules by these names. ElectionRules.md names the test that fails without each rule.
+/// Comments cite the rules by these names. ElectionRules.md lists what each rule prevents, and what it costs.
 ///
 /// - Hello-as-advertisement rule: a hello in which a member says that it is the holder counts as its advertisement, so
 ///   a firewall that drops VRRP does not cause two holders.
