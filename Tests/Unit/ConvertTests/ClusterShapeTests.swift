@@ -282,6 +282,24 @@ struct ClusterShapeTests {
       cluster.virtualRouters.flatMap(\.notify).map(\.command) == [["/tell", "GROUP", "G", "$STATE", "$PRIORITY"]])
   }
 
+  @Test(
+    "A weight that keepalived ignores in a sync group can move the addresses during the switch",
+    arguments: [true, false])
+  func weightInSyncGroup(isIgnored: Bool) throws {
+    let group = "vrrp_sync_group G {;group { eth0 eth2 };\(isIgnored ? "" : "sync_group_tracking_weight");};"
+    let (_, findings) = try convert(group + tracking("/check", "weight 20") + instance("eth2", "10.0.2.9/24", vrid: 8))
+    #expect(findings.contains("can outrank keepalived's master") == isIgnored)
+  }
+
+  @Test(
+    "Only the warning about a delay at boot says that the MASTER script can run",
+    arguments: [("vrrp_startup_delay", true), ("vrrp_delay_after_boot", true), ("interface_up_down_delays", false)])
+  func delays(keyword: String, isAtBoot: Bool) throws {
+    let (_, findings) = try convert("global_defs {;\(keyword) 10;};" + instance("eth0", "10.0.1.9/24"))
+    #expect(findings.contains("runs its MASTER script") == isAtBoot)
+    #expect(findings.contains("use `preempt") != isAtBoot)
+  }
+
   @Test("A pair in two subnets accepts a lower TTL; source addresses may have a prefix length")
   func twoSubnets() throws {
     let peers = "unicast_src_ip 10.0.N.5/24;@a unicast_peer { 10.0.2.5/24 };@b unicast_peer { 10.0.1.5/24 }"

@@ -97,9 +97,10 @@ struct TrackerConverter {
     let isIgnoredByGroup = groupIgnoresWeights && hasWeight && track.kind != .interface
     if isIgnoredByGroup || track.precedesDefinition {
       let reason = isIgnoredByGroup ? "it has a weight in a sync group" : "it is defined after its instance"
+      let risk = ", so a standby with vipd can outrank keepalived's master, and switching it can move the addresses"
       log.warning(
-        "keepalived ignores it, because \(reason); vipd enforces it (test it first)", about: track.name,
-        at: track.place)
+        "keepalived ignores it, because \(reason); vipd enforces it\(isIgnoredByGroup ? risk : "") (test it first)",
+        about: track.name, at: track.place)
     } else if hasWeight, member.preemption != .immediate {
       let oldEffect =
         member.preemption == .never ? "never moves the address with nopreempt" : "moves the address after preempt_delay"

@@ -89,7 +89,13 @@ enum KeepalivedKeywords {
     ),
     (
       .warning, "not carried over (use `preempt: {after: …}`, or `rise` and `fall`)",
-      "interface_up_down_delays vrrp_startup_delay vrrp_delay_after_boot delay fork_delay terminate_delay"
+      "interface_up_down_delays delay fork_delay terminate_delay"
+    ),
+    (
+      .warning,
+      "not carried over, and `preempt: {after: …}` does not replace it: a host that boots while its switch port "
+        + "blocks traffic becomes a holder until the port opens, and runs its MASTER script",
+      "vrrp_startup_delay vrrp_delay_after_boot"
     ),
     (
       .warning, "not carried over (use `ipvsadm --start-daemon`)",
