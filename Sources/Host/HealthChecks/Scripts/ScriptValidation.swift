@@ -84,7 +84,8 @@ public struct ScriptValidation: Sendable {
     return executables.lazy.compactMap(sandboxProblem).first
   }
 
-  private static func resolvingLinks(in path: String) -> String {
+  /// The absolute path without symbolic links; `path` itself if it cannot be resolved.
+  public static func resolvingLinks(in path: String) -> String {
     guard let resolved = realpath(path, nil) else { return path }
     defer { free(resolved) }
     return String(cString: resolved)

@@ -18,9 +18,7 @@ final class ConversionFiles: Sendable {
     var file = stat()
     let hasPublicMode = stat(path, &file) == 0 && file.st_mode & (S_IRGRP | S_IROTH) == S_IRGRP | S_IROTH
     // A relative path would skip the directories above the working directory.
-    let absolutePath = realpath(path, nil)
-    defer { free(absolutePath) }
-    let isPublic = hasPublicMode && canRead(absolutePath.map { String(cString: $0) } ?? path, as: "nobody") != false
+    let isPublic = hasPublicMode && canRead(ScriptValidation.resolvingLinks(in: path), as: "nobody") != false
     if !isPublic { privatePaths.withLock { $0.append(path) } }
   }
 
