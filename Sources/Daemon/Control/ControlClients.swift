@@ -79,6 +79,7 @@ actor ControlClients {
     decoding.maxHeaderFieldSize = limits.headerSize
     decoding.maxHeaderListSize = limits.headerSize
     decoding.maxHeaderFieldCount = Self.maxHeaderFields
+    try channel.pipeline.syncOperations.addHandler(InputLimiter(maxBytes: limits.inputSize))
     try channel.pipeline.syncOperations.configureHTTPServerPipeline(
       withPipeliningAssistance: false, withErrorHandling: false, withEncoderConfiguration: .init(),
       withDecoderLimitConfiguration: decoding)

@@ -11,8 +11,6 @@ final class ControlConnection: ChannelInboundHandler {
   typealias InboundIn = HTTPServerRequestPart
   typealias OutboundOut = HTTPServerResponsePart
 
-  /// How long the connection stays open after the response, unless the client closes it.
-  private static let lingerTime = TimeAmount.seconds(1)
   private static let maxEventsPerWrite = 32
 
   private enum Phase {
@@ -21,8 +19,8 @@ final class ControlConnection: ChannelInboundHandler {
     case waiting(HTTPRequestHead)
     case streaming(nextEvent: UInt64)
     /// The response is being sent, or was sent. Further input is discarded, so that the client can still read the
-    /// response.
-    case responded
+    /// response. An early response refuses a request that is not complete.
+    case responded(isEarly: Bool)
   }
 
   private let clients: ControlClients
@@ -103,6 +101,9 @@ final class ControlConnection: ChannelInboundHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    // The client is still sending, and a reset could keep it from reading the refusal. So the deadline closes the
+    // connection. RFC 9112 §9.6
+    if case .responded(isEarly: true) = phase { return }
     guard case .receiving = phase, let error = error as? HTTPParserError else { return context.close(promise: nil) }
     if case .headerOverflow = error {
       send(
@@ -224,7 +225,8 @@ final class ControlConnection: ChannelInboundHandler {
   private func send(_ response: ControlResponse) {
     guard let context else { return }
     let isHead = isAnsweringHeadRequest
-    phase = .responded
+    let isEarly = if case .receiving = phase { true } else { false }
+    phase = .responded(isEarly: isEarly)
     setDeadline(limits.writeTimeout)
     let body = redact(response.body, hasQuotedStrings: response.contentType != ControlResponse.plainText)
     var headers = HTTPHeaders(response.headers)
@@ -241,7 +243,7 @@ final class ControlConnection: ChannelInboundHandler {
     context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: written)
     written.futureResult.assumeIsolated().whenComplete { _ in
       self.isResponseWritten = true
-      self.setDeadline(Self.lingerTime)
+      self.setDeadline(self.limits.lingerTime)
       context.close(mode: .output, promise: nil)
     }
   }

@@ -11,6 +11,8 @@ struct ControlLimits: Sendable {
   var requestTimeout = TimeAmount.seconds(10)
   /// Time limit for a client to receive a response.
   var writeTimeout = TimeAmount.seconds(10)
+  /// How long a connection stays open after the response, unless the client closes it.
+  var lingerTime = TimeAmount.seconds(1)
   /// Interval of the keep-alive comments in event streams.
   var keepAlive = TimeAmount.seconds(15)
   /// Time limit for the VRRP thread to return its status. After that, clients get an error.
@@ -21,4 +23,6 @@ struct ControlLimits: Sendable {
   var headerSize = 16 << 10
   /// Maximum size of a request's body, in bytes. No command uses a body yet.
   var bodySize = 16 << 10
+  /// Maximum number of bytes that a connection may send. The largest request fits, even in chunks of one byte.
+  var inputSize = 128 << 10
 }

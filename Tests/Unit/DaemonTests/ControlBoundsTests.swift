@@ -1,5 +1,6 @@
 import Glibc
 import NIOCore
+import NIOPosix
 import ProblemTypes
 import Status
 import Synchronization
@@ -64,16 +65,96 @@ import TextOutput
     }
   }
 
-  /// A client that sends a byte from time to time cannot keep its connection open.
-  @Test(arguments: [
-    "", "GET /healthz HTT", "GET / HTTP/1.1\r\nX: ", "POST /v1/reload HTTP/1.1\r\nContent-Length: 9\r\n\r\n{",
-  ])
-  func closesASlowRequest(beginning: String) async throws {
+  private static let eventsRequest = "GET /v1/events HTTP/1.1\r\n"
+  private static let chunkedRequest = "POST /v1/reload HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\r\n"
+
+  /// NIO's own limits count none of these.
+  @Test(
+    arguments: [
+      ("GET /", " "),
+      ("GET /healthz HTTP/1.1\r\nA:", " "),
+      (chunkedRequest + "0\r\nA:", " "),
+      (chunkedRequest + "1;", "x"),
+      (eventsRequest + "Connection: upgrade\r\nUpgrade: x\r\n\r\n", " "),
+      (eventsRequest + "\r\nCONNECT host:1 HTTP/1.1\r\n\r\n", " "),
+      (eventsRequest + "\r\n", "GET /healthz HTTP/1.1\r\n\r\n"),
+      (eventsRequest + "\r\n" + chunkedRequest, "1\r\nx\r\n"),
+    ], [ControlTransport.unix, .tcp])
+  func closesAConnectionThatSendsTooMuch(input: (beginning: String, filler: String), transport: ControlTransport)
+    async throws
+  {
     var limits = ControlLimits.patient
-    limits.requestTimeout = .milliseconds(200)
+    limits.requestTimeout = .hours(1)
+    try await withServer(limits: limits) { server in
+      let client = try await server.connect(transport)
+      client.send(input.beginning + String(repeating: input.filler, count: (1 << 20) / input.filler.utf8.count))
+      // After any other response, the client would close the connection itself.
+      let text = try await client.everything()
+      #expect(text.isEmpty || text.contains("text/event-stream"))
+      #expect(try await server.ask("GET", "/healthz", transport).status == 200)
+    }
+  }
+
+  @Test(
+    "A client that reads only after it has sent an oversized request still gets the refusal",
+    arguments: [
+      ("POST /v1/reload HTTP/1.1\r\nContent-Length: 9000000\r\n\r\n", "x", 413), (chunkedRequest, "1\r\nx\r\n", 413),
+      ("GET / HTTP/1.1\r\nA: ", "x", 431),
+    ], [ControlTransport.unix, .tcp])
+  func lingersAfterARefusal(input: (beginning: String, filler: String, status: Int), transport: ControlTransport)
+    async throws
+  {
+    var limits = ControlLimits.patient
+    limits.lingerTime = .hours(1)
+    try await withServer(limits: limits) { server in
+      let client = try await server.connect(transport)
+      let rest = String(repeating: input.filler, count: (4 << 20) / input.filler.utf8.count)
+      try await client.sendCompletely(input.beginning + rest)
+      #expect(try await RawAnswer(client.receive(until: "\"error\"")).status == input.status)
+    }
+  }
+
+  @Test("A client that keeps sending after its response is disconnected", arguments: [ControlTransport.unix, .tcp])
+  func closesAfterEndlessRequests(transport: ControlTransport) async throws {
+    var limits = ControlLimits.patient
+    limits.lingerTime = .hours(1)
+    try await withServer(limits: limits) { server in
+      let client = try await server.connect(transport)
+      let request = "GET / HTTP/1.1\r\n\r\n"
+      try await client.sendCompletely(request)
+      _ = try await client.receive(until: "control interface")
+      client.send(String(repeating: request, count: 50_000))
+      try await eventually("it is closed") { await server.server.connectionCount() == 0 }
+      try? await client.close()
+    }
+  }
+
+  @Test("The largest valid request is answered, even in chunks of one byte")
+  func takesTheLargestRequest() async throws {
+    try await withServer { server in
+      let limits = ControlLimits()
+      let client = try await server.connect()
+      let header = "A: " + String(repeating: "x", count: limits.headerSize - 100)
+      client.send("POST /v1/reload HTTP/1.1\r\nTransfer-Encoding: chunked\r\n\(header)\r\n\r\n")
+      client.send(String(repeating: "1\r\nx\r\n", count: limits.bodySize) + "0\r\n\r\n")
+      #expect(try await RawAnswer(client.everything()).status == 200)
+    }
+  }
+
+  /// A client that is silent, or sends a byte from time to time, cannot keep its connection open.
+  @Test(arguments: [
+    ("", ""), ("GET /healthz", "x"), ("GET / HTTP/1.1\r\nX: ", "x"),
+    ("POST /v1/reload HTTP/1.1\r\nContent-Length: 9000\r\n\r\n", "x"),
+  ])
+  func closesASlowRequest(beginning: String, byte: String) async throws {
+    var limits = ControlLimits.patient
+    limits.requestTimeout = .milliseconds(500)
     try await withServer(limits: limits) { server in
       let client = try await server.connect()
       client.send(beginning)
+      let trickle = MultiThreadedEventLoopGroup.singleton.any()
+        .scheduleRepeatedTask(initialDelay: .zero, delay: .milliseconds(20)) { _ in client.send(byte) }
+      defer { trickle.cancel() }
       let text = try await client.everything()
       #expect(text.isEmpty || text.contains(" 408 "))
     }

@@ -258,6 +258,13 @@ final class RawClient: Sendable {
 
   func send(_ bytes: [UInt8]) { channel.writeAndFlush(ByteBuffer(bytes: bytes), promise: nil) }
 
+  /// Returns when all of the text is sent, and throws if the server closes the connection before that. Until then, the
+  /// client ignores that the server has closed its own side, like a program that only reads after it has written.
+  func sendCompletely(_ text: String) async throws {
+    try await channel.setOption(.allowRemoteHalfClosure, value: true).get()
+    try await channel.writeAndFlush(ByteBuffer(string: text)).get()
+  }
+
   /// Does nothing if the server has already closed the connection.
   func closeOutput() async throws {
     do {
