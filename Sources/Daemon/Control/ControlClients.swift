@@ -1,4 +1,4 @@
-// What all clients of the control server share: their number, which is limited, the event streams, and the answers of
+// What all clients of one listener share: their number, which is limited, the event streams, and the answers of
 // the VRRP thread. Many clients that ask for the status at the same time get one answer, which is also used again for a
 // moment.
 
@@ -10,7 +10,7 @@ import NIOHTTP1
 import Status
 import TextOutput
 
-/// The state that all connections of the control server share. It runs on NIO's event loop.
+/// The state that the connections of the Unix socket share, or those of the TCP port. It runs on their event loop.
 actor ControlClients {
   private static let maxHeaderFields = 100
   /// How long responses in progress may take when the server stops.
@@ -27,12 +27,14 @@ actor ControlClients {
     }
   }
 
+  nonisolated let transport: ControlTransport
   nonisolated let source: any ControlSource
   nonisolated let limits: ControlLimits
   nonisolated let permissions: ControlPermissions
   nonisolated let logger: Logger
   nonisolated let eventLoop: any EventLoop
   private let cluster: ClusterWatch
+  private let afterCommand: @Sendable () -> Void
 
   private(set) var connections: [ObjectIdentifier: ControlConnection] = [:]
   /// The ID of the listener for new events; nil if there is no event stream.
@@ -50,27 +52,29 @@ actor ControlClients {
   nonisolated var unownedExecutor: UnownedSerialExecutor { eventLoop.executor.asUnownedSerialExecutor() }
 
   init(
-    _ source: any ControlSource, eventLoop: any EventLoop, limits: ControlLimits, permissions: ControlPermissions,
-    logger: Logger
+    on transport: ControlTransport, of source: any ControlSource, cluster: ClusterWatch, eventLoop: any EventLoop,
+    limits: ControlLimits, permissions: ControlPermissions, logger: Logger,
+    afterCommand: @escaping @Sendable () -> Void = {}
   ) {
+    self.transport = transport
     self.source = source
+    self.cluster = cluster
     self.eventLoop = eventLoop
     self.limits = limits
     self.permissions = permissions
     self.logger = logger
-    cluster = ClusterWatch(source, eventLoop: eventLoop, logger: logger)
-    cluster.start()
+    self.afterCommand = afterCommand
   }
 
   // MARK: Connections
 
   /// Prepares a connection that was just accepted.
-  func accept(_ channel: any Channel, over transport: ControlTransport) throws {
+  func accept(_ channel: any Channel) throws {
     let isStopping = allClosed != nil
-    guard !isStopping, makeRoom(on: transport) else {
+    guard !isStopping, makeRoom() else {
       return try channel.pipeline.syncOperations.addHandler(ExcessConnectionRejecter())
     }
-    let connection = ControlConnection(self, transport)
+    let connection = ControlConnection(self)
     let id = ObjectIdentifier(connection)
     connections[id] = connection
     channel.closeFuture.whenComplete { _ in self.assumeIsolated { $0.remove(id) } }
@@ -89,10 +93,9 @@ actor ControlClients {
   /// At the limit, closes the oldest idle connection of the host that has the most, so that a probe gets through.
   ///
   /// - Returns: Whether there is room for another connection.
-  private func makeRoom(on transport: ControlTransport) -> Bool {
-    let open = connections.values.filter { $0.transport == transport }
-    guard open.count >= limits.connections else { return true }
-    let idleByHost = Dictionary(grouping: open.filter(\.isIdle), by: \.host)
+  private func makeRoom() -> Bool {
+    guard connections.count >= limits.connections else { return true }
+    let idleByHost = Dictionary(grouping: connections.values.filter(\.isIdle), by: \.host)
     let longestList = idleByHost.values.max { $0.count < $1.count }
     guard let oldest = longestList?.min(by: { $0.accepted < $1.accepted }) else { return false }
     connections[ObjectIdentifier(oldest)] = nil
@@ -113,7 +116,6 @@ actor ControlClients {
   func close() async {
     let empty = eventLoop.makePromise(of: Void.self)
     allClosed = empty
-    cluster.stop()
     for connection in connections.values { connection.finish() }
     if connections.isEmpty { empty.succeed() }
     let timeout = eventLoop.scheduleTask(in: Self.closeTimeout) { empty.succeed() }
@@ -128,9 +130,8 @@ actor ControlClients {
   /// Admits one more event stream, and subscribes to the node's events if it is the first one.
   ///
   /// - Returns: False if there are too many streams.
-  func admitStream(over transport: ControlTransport) -> Bool {
-    let streams = connections.values.count { $0.isStreaming && $0.transport == transport }
-    guard streams < limits.eventStreams else { return false }
+  func admitStream() -> Bool {
+    guard streamCount < limits.eventStreams else { return false }
     if listener == nil {
       listener = source.events.listen { [weak self, eventLoop] in
         eventLoop.execute { [weak self] in self?.assumeIsolated { $0.sendEvents() } }
@@ -162,6 +163,9 @@ actor ControlClients {
     return promise.futureResult
   }
 
+  /// Makes the next request get a new status. Returns at once, on any thread.
+  nonisolated func discardStatus() { eventLoop.execute { self.assumeIsolated { $0.cache = nil } } }
+
   /// Counts a look-up of a client's name and groups as pending, until ``endLookUp()``.
   ///
   /// - Returns: False if too many look-ups wait.
@@ -186,6 +190,7 @@ actor ControlClients {
       verbsInProgress.remove(command.verb)
       // Even a status that is still being prepared may describe the node before this command.
       cache = nil
+      afterCommand()
     }
     do throws(ControlFailure) {
       return .json(.ok, try await source.execute(command, with: cluster))

@@ -24,7 +24,6 @@ final class ControlConnection: ChannelInboundHandler {
   }
 
   private let clients: ControlClients
-  let transport: ControlTransport
   let accepted = NIODeadline.now()
   private var phase = Phase.receiving(nil, bodySize: 0)
   private var context: ChannelHandlerContext?
@@ -34,6 +33,7 @@ final class ControlConnection: ChannelInboundHandler {
   private var isResponseWritten = false
 
   private var limits: ControlLimits { clients.limits }
+  private var transport: ControlTransport { clients.transport }
 
   var isStreaming: Bool {
     guard case .streaming = phase else { return false }
@@ -53,10 +53,7 @@ final class ControlConnection: ChannelInboundHandler {
     return head.method == .HEAD
   }
 
-  init(_ clients: ControlClients, _ transport: ControlTransport) {
-    self.clients = clients
-    self.transport = transport
-  }
+  init(_ clients: ControlClients) { self.clients = clients }
 
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
@@ -262,7 +259,7 @@ final class ControlConnection: ChannelInboundHandler {
     guard head.method == .GET else {
       return send(ControlResponse(status: .ok, contentType: "text/event-stream", body: []))
     }
-    guard clients.assumeIsolated({ [transport] in $0.admitStream(over: transport) }) else {
+    guard clients.assumeIsolated({ $0.admitStream() }) else {
       return send(.refusal(.serviceUnavailable, "too many event streams; try again later"))
     }
     let last = head.headers.first(name: "last-event-id").flatMap { UInt64($0) }

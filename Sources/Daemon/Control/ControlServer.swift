@@ -1,5 +1,5 @@
-// The control server: HTTP on the Unix socket for vipctl, and on TCP for monitoring. It has one NIO thread, which
-// sleeps until there is a request. The VRRP thread never waits for it.
+// The control server: HTTP on the Unix socket for vipctl, and on TCP for monitoring. Each has a NIO thread, so that
+// requests to the port cannot starve vipctl or `ClusterWatch`. The VRRP thread waits for neither thread.
 
 import Configuration
 import ControlAPI
@@ -17,7 +17,9 @@ public final class ControlServer: Sendable {
   private let socket: ControlSocket
   private let unixListener: ControlListener
   let tcpListener: Mutex<ControlListener?>
-  let clients: ControlClients
+  private let cluster: ClusterWatch
+  let unixClients: ControlClients
+  let tcpClients: ControlClients
 
   /// Starts the server without blocking. It is not `async`, because a continuation would use the shared thread pool.
   /// That leaves threads behind, one of which wakes up every second for as long as vipd runs.
@@ -34,11 +36,19 @@ public final class ControlServer: Sendable {
     permissions: ControlPermissions = ControlPermissions(), limits: ControlLimits = ControlLimits()
   ) throws(ControlFailure) {
     let tcp = try listen.map(ListeningTCPSocket.init)
-    group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
-    clients = ControlClients(source, eventLoop: group.any(), limits: limits, permissions: permissions, logger: logger)
+    group = MultiThreadedEventLoopGroup(numberOfThreads: 2)
+    let (unixLoop, tcpLoop) = (group.next(), group.next())
+    cluster = ClusterWatch(source, eventLoop: unixLoop, logger: logger)
+    cluster.start()
+    tcpClients = ControlClients(
+      on: .tcp, of: source, cluster: cluster, eventLoop: tcpLoop, limits: limits, permissions: permissions,
+      logger: logger)
+    unixClients = ControlClients(
+      on: .unix, of: source, cluster: cluster, eventLoop: unixLoop, limits: limits, permissions: permissions,
+      logger: logger, afterCommand: tcpClients.discardStatus)
     self.socket = socket
-    unixListener = ControlListener(socket.descriptor, name: socket.path, .unix, clients)
-    tcpListener = Mutex(tcp.map { [clients] in ControlListener($0.descriptor, name: $0.name, .tcp, clients) })
+    unixListener = ControlListener(socket.descriptor, name: socket.path, unixClients)
+    tcpListener = Mutex(tcp.map { [tcpClients] in ControlListener($0.descriptor, name: $0.name, tcpClients) })
   }
 
   /// A server only on the Unix socket.
@@ -53,17 +63,24 @@ public final class ControlServer: Sendable {
     let old = tcpListener.withLock { $0.take() }
     await old?.close()
     guard let new = try listen.map(ListeningTCPSocket.init) else { return }
-    tcpListener.withLock { $0 = ControlListener(new.descriptor, name: new.name, .tcp, clients) }
+    tcpListener.withLock { $0 = ControlListener(new.descriptor, name: new.name, tcpClients) }
   }
 
   /// Stops the server: closes event streams, waits a moment for responses in progress, and removes the socket's file.
   func stop() async {
     socket.removeFile()
-    await unixListener.close()
-    await tcpListener.withLock { $0 }?.close()
-    await clients.close()
+    await cluster.stop()
+    // At the same time, because the port's thread may be busy.
+    async let port: Void = close(tcpListener.withLock { $0 }, and: tcpClients)
+    await close(unixListener, and: unixClients)
+    await port
     // Fails only if it was shut down before.
     try? await group.shutdownGracefully()
+  }
+
+  private func close(_ listener: ControlListener?, and clients: ControlClients) async {
+    await listener?.close()
+    await clients.close()
   }
 }
 
@@ -71,7 +88,7 @@ public final class ControlServer: Sendable {
 struct ControlListener: Sendable {
   let channel: EventLoopFuture<any Channel>
 
-  init(_ descriptor: CInt, name: String, _ transport: ControlTransport, _ clients: ControlClients) {
+  init(_ descriptor: CInt, name: String, _ clients: ControlClients) {
     channel = ServerBootstrap(group: clients.eventLoop)
       // A connection that is rejected is closed before the next one is accepted.
       .serverChannelOption(.maxMessagesPerRead, value: 1)
@@ -85,7 +102,7 @@ struct ControlListener: Sendable {
       .childChannelOption(.writeBufferWaterMark, value: .init(low: 16 << 10, high: 32 << 10))
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          try clients.assumeIsolated { try $0.accept(channel, over: transport) }
+          try clients.assumeIsolated { try $0.accept(channel) }
         }
       }
       .withBoundSocket(descriptor)

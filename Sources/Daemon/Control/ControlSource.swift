@@ -7,7 +7,7 @@ import VRRP
 
 /// What the control server needs of the daemon: its status, its events, and the execution of commands.
 public protocol ControlSource: Sendable {
-  /// The node's current status. Called at most every 20 ms, and never twice at the same time.
+  /// The node's current status. Each listener calls this at most every 20 ms, and again after a command.
   ///
   /// - Parameter watch: has the other nodes' reports.
   nonisolated(nonsending) func status(with watch: ClusterWatch) async -> NodeStatus

@@ -1,7 +1,7 @@
 // Each node sends the other nodes a report: a summary of its roles, problems, and recent history. This file writes this
 // node's report, combines the received ones into a view of the cluster, and logs what changes in that view.
 //
-// The election never reads a report, so this runs on the control server's thread, and so do `DemotionPolicy` and
+// The election never reads a report, so this runs on the Unix socket's thread, and so do `DemotionPolicy` and
 // `AlertRule`. It wakes after each event, and once a second while anything is wrong; the VRRP thread only copies its state.
 
 import ControlAPI
@@ -79,9 +79,6 @@ public actor ClusterWatch {
     eventLoop.execute { self.assumeIsolated { $0.begin() } }
   }
 
-  /// Ends the refreshes. Traps unless the caller is on the event loop.
-  nonisolated func stop() { assumeIsolated { $0.end() } }
-
   private func begin() {
     listener = events.listen {
       self.eventLoop.execute { self.assumeIsolated { $0.refreshSoon() } }
@@ -90,7 +87,8 @@ public actor ClusterWatch {
     scheduleRefresh(in: .zero)
   }
 
-  private func end() {
+  /// Ends the refreshes.
+  func stop() {
     isRunning = false
     timer?.cancel()
     timer = nil

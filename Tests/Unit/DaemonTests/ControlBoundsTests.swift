@@ -141,6 +141,19 @@ import TextOutput
     }
   }
 
+  @Test("A busy TCP port delays neither the Unix socket, nor demotions and alerts")
+  func portHasItsOwnThread() async throws {
+    try await withServer { server in
+      try await server.whilePortIsBusy {
+        #expect(try await server.ask("GET", "/v1/status").status == 200)
+        #expect(try await server.ask("POST", "/v1/drain").status == 200)
+        let earlierCount = server.daemon.alertUpdateCount
+        server.daemon.events.wakeListeners()
+        try await eventually("the cluster is evaluated") { server.daemon.alertUpdateCount > earlierCount }
+      }
+    }
+  }
+
   /// A client that is silent, or sends a byte from time to time, cannot keep its connection open.
   @Test(arguments: [
     ("", ""), ("GET /healthz", "x"), ("GET / HTTP/1.1\r\nX: ", "x"),

@@ -280,13 +280,15 @@ import TextOutput
     }
   }
 
-  @Test("After a command, no client gets a status that another client has requested before it")
-  func discardsPendingStatusAfterCommand() async throws {
+  @Test(
+    "After a command, no client gets a status that another client has requested before it",
+    arguments: [ControlTransport.unix, .tcp])
+  func discardsPendingStatusAfterCommand(transport: ControlTransport) async throws {
     var limits = ControlLimits.patient
     limits.statusFreshness = .minutes(10)
     try await withServer(limits: limits) { server in
       server.daemon.freeze()
-      async let earlier = server.ask("GET", "/healthz")
+      async let earlier = server.ask("GET", "/healthz", transport)
       try await eventually("the status is being prepared") { server.daemon.statusCount == 1 }
       server.daemon.set { $0.health = NodeHealth(isHealthy: false, problems: []) }
       #expect(try await server.ask("POST", "/v1/drain").status == 200)
@@ -294,7 +296,7 @@ import TextOutput
       let earlierAnswer = try await earlier
       #expect(earlierAnswer.status == 200)
 
-      for _ in 1...2 { #expect(try await server.ask("GET", "/healthz").status == 503) }
+      for _ in 1...2 { #expect(try await server.ask("GET", "/healthz", transport).status == 503) }
       #expect(server.daemon.statusCount == 2, "without a command, the status stays cached")
     }
   }
@@ -393,12 +395,13 @@ import TextOutput
     return try await client.everything()
   }
 
-  @Test func stopClosesConnectionsAndStreams() async throws {
+  @Test(arguments: [ControlTransport.unix, .tcp])
+  func stopClosesConnectionsAndStreams(transport: ControlTransport) async throws {
     let daemon = FakeDaemon()
     var clients: [RawClient] = []
     try await withServer(daemon) { server in
-      let idle = try await server.connect()
-      let stream = try await server.connect()
+      let idle = try await server.connect(transport)
+      let stream = try await server.connect(transport)
       stream.send("GET /v1/events HTTP/1.1\r\nHost: vipd\r\n\r\n")
       _ = try await stream.receive(until: "vipd's events")
       clients = [idle, stream]
@@ -406,5 +409,20 @@ import TextOutput
     for client in clients { try await client.untilClosed() }
     // No client is left that this event could be sent to.
     daemon.events.publish(ControlEvent(kind: .daemon, message: "after the end"))
+  }
+
+  @Test("A stop closes the Unix socket's streams without waiting for a busy TCP port")
+  func stopDoesNotWaitForThePort() async throws {
+    try await withServer { server in
+      let stream = try await server.connect()
+      stream.send("GET /v1/events HTTP/1.1\r\nHost: vipd\r\n\r\n")
+      _ = try await stream.receive(until: "vipd's events")
+      var stop: Task<Void, Never>?
+      try await server.whilePortIsBusy {
+        stop = Task { await server.stop() }
+        try await stream.untilClosed()
+      }
+      await stop?.value
+    }
   }
 }

@@ -1,6 +1,7 @@
 // Helpers for the tests of the control server: a fake daemon, and a client that sends any bytes.
 
 import Configuration
+import Dispatch
 import Glibc
 import Logging
 import NIOCore
@@ -23,6 +24,7 @@ final class FakeDaemon: ControlSource {
   private struct State {
     var status: NodeStatus
     var statusCount = 0
+    var alertUpdateCount = 0
     var reloads: [Result<String, ControlFailure>] = []
     var reloadCount = 0
     var drains: [DrainRequest?] = []
@@ -48,7 +50,11 @@ final class FakeDaemon: ControlSource {
   func localState() async -> LocalState { .alone(named: "n") }
   func publishReport(_ report: ReportMessage) {}
   func perform(_ action: WatchAction) {}
-  func updateAlerts(with view: ClusterView) -> Bool { false }
+
+  func updateAlerts(with view: ClusterView) -> Bool {
+    state.withLock { $0.alertUpdateCount += 1 }
+    return false
+  }
 
   func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure) -> ControlConfirmation
   {
@@ -81,6 +87,8 @@ final class FakeDaemon: ControlSource {
 
   var reloadCount: Int { state.withLock { $0.reloadCount } }
   var statusCount: Int { state.withLock { $0.statusCount } }
+  /// How often `ClusterWatch` has evaluated the demotions and the alerts.
+  var alertUpdateCount: Int { state.withLock { $0.alertUpdateCount } }
 
   func set(_ change: @Sendable (inout NodeStatus) -> Void) { state.withLock { change(&$0.status) } }
 
@@ -173,13 +181,14 @@ func withServer(
   let server = try ControlServer(
     socket: socket, listen: ClusterConfiguration.Endpoint("127.0.0.1"), source: daemon, logger: logger,
     permissions: permissions, limits: limits)
+  let serverUnderTest = ServerUnderTest(server: server, daemon: daemon, path: socket.path)
   do {
-    try await body(ServerUnderTest(server: server, daemon: daemon, path: socket.path))
+    try await body(serverUnderTest)
   } catch {
-    await server.stop()
+    await serverUnderTest.stop()
     throw error
   }
-  await server.stop()
+  await serverUnderTest.stop()
 }
 
 extension ControlLimits {
@@ -191,16 +200,38 @@ extension ControlLimits {
   }
 }
 
-struct ServerUnderTest {
+final class ServerUnderTest: Sendable {
   let server: ControlServer
   let daemon: FakeDaemon
   let path: String
+  private let isStopped = Atomic(false)
+
+  init(server: ControlServer, daemon: FakeDaemon, path: String) {
+    self.server = server
+    self.daemon = daemon
+    self.path = path
+  }
+
+  /// Stops the server, unless a test has done that.
+  func stop() async {
+    let wasStopped = isStopped.exchange(true, ordering: .relaxed)
+    if !wasStopped { await server.stop() }
+  }
 
   func connect(_ transport: ControlTransport = .unix, autoRead: Bool = true) async throws -> RawClient {
     switch transport {
     case .unix: try await RawClient(SocketAddress(unixDomainSocketPath: path), autoRead: autoRead)
     case .tcp: try await RawClient(SocketAddress(ipAddress: "127.0.0.1", port: server.tcpPort), autoRead: autoRead)
     }
+  }
+
+  /// Runs `body` while the thread of the TCP port is blocked, as if it had endless requests to answer.
+  func whilePortIsBusy(_ body: () async throws -> Void) async throws {
+    let end = DispatchSemaphore(value: 0)
+    defer { end.signal() }
+    let eventLoop = server.tcpListener.withLock { $0?.channel.eventLoop }
+    eventLoop?.execute { end.wait() }
+    try await body()
   }
 
   /// Sends a request on a new connection and returns the whole response.
@@ -359,7 +390,7 @@ extension ControlServer {
   /// The port that the kernel chose.
   var tcpPort: Int { tcpAddress?.port ?? 0 }
 
-  func connectionCount() async -> Int { await clients.count }
+  func connectionCount() async -> Int { await unixClients.count + tcpClients.count }
 }
 
 extension ControlClients {
