@@ -49,6 +49,7 @@ public struct ConnectionFailure: Error, Sendable, Hashable {
   public static let endedEarly = ConnectionFailure(
     reason: "the connection was closed before the response was complete")
   public static let notHTTP = ConnectionFailure(reason: "the response is not HTTP")
+  public static let headerTooLarge = ConnectionFailure(reason: "the response's header is too large")
   public static let timeout = ConnectionFailure(reason: "timed out", code: ETIMEDOUT)
 
   init(_ error: any Error) {
@@ -63,6 +64,7 @@ public struct ConnectionFailure: Error, Sendable, Hashable {
         self.init(reason: "no address for this host name")
       }
     case HTTPParserError.invalidEOFState, ChannelError.ioOnClosedChannel, is CancellationError: self = .endedEarly
+    case HTTPParserError.headerOverflow, is ByteToMessageDecoderError.PayloadTooLargeError: self = .headerTooLarge
     case is HTTPParserError: self = .notHTTP
     default: self.init(reason: "\(error)")
     }

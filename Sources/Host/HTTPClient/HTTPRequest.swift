@@ -44,13 +44,18 @@ public struct HTTPResponse: Sendable {
   public var retryAfter: String?
 }
 
-/// A response whose body is read as it arrives. The connection is closed when the stream is released.
-public struct HTTPStream: Sendable {
+/// A response whose body is read as it arrives. The server must wait while the body is not read. The connection is
+/// closed when the stream is released.
+public struct HTTPStream {
   public var status: Int
-  public var body: AsyncThrowingStream<[UInt8], any Error>
+  public var body: any AsyncSequence<[UInt8], any Error>
 }
 
 extension HTTPRequest {
+  /// The limit for what the decoder has not parsed yet, in bytes. It keeps a header field until its end, and its own
+  /// limit of 80 KiB for a field does not count blanks.
+  private static let maxUnparsedSize = 256 << 10
+
   /// Sends the request and reads the response.
   ///
   /// - Parameters:
@@ -59,43 +64,41 @@ extension HTTPRequest {
   public func ask(
     within timeout: Duration, over persistent: PersistentConnection? = nil
   ) async throws(ConnectionFailure) -> HTTPResponse {
-    try await send(within: timeout, over: persistent)
+    // Not on the event loop: reading the certificate authorities takes a while.
+    let settings = try tls?.currentSettings()
+    return try await ServiceEndpoint.result(within: timeout) { response in
+      let pending = PendingRequest(request: self, keepsAlive: persistent != nil, response: response, stream: nil)
+      if let open = try persistent?.acquire() {
+        open.writeAndFlush(pending).cascadeFailure(to: response)
+      } else {
+        let connection = endpoint.connect(within: timeout) { try addHandlers($0, pending, settings) }
+        connection.cascadeFailure(to: response)
+        if let persistent {
+          connection.whenSuccess { persistent.replace(with: $0) }
+        } else {
+          response.futureResult.whenComplete { _ in connection.whenSuccess { $0.close(promise: nil) } }
+        }
+      }
+      response.futureResult.whenSuccess { _ in persistent?.release() }
+    }
   }
 
   /// Sends the request, and returns as soon as the response's header has arrived.
   ///
   /// - Parameter timeout: the limit until the response begins.
   public func stream(within timeout: Duration) async throws(ConnectionFailure) -> HTTPStream {
-    let (body, sink) = AsyncThrowingStream.makeStream(of: [UInt8].self)
-    let response = try await send(within: timeout, bodyTo: sink)
-    return HTTPStream(status: response.status, body: body)
-  }
-
-  private func send(
-    within timeout: Duration, over persistent: PersistentConnection? = nil, bodyTo stream: BodyStream? = nil
-  ) async throws(ConnectionFailure) -> HTTPResponse {
-    // Not on the event loop: reading the certificate authorities takes a while.
     let settings = try tls?.currentSettings()
-    return try await ServiceEndpoint.result(within: timeout) { response in
-      let pending = PendingRequest(request: self, keepsAlive: persistent != nil, response: response, stream: stream)
-      if let open = try persistent?.acquire() {
-        open.writeAndFlush(pending).cascadeFailure(to: response)
-      } else {
-        let connection = endpoint.connect(within: timeout) { try addHandlers($0, pending, settings) }
-        connection.cascadeFailure(to: response)
-        let disconnect: @Sendable () -> Void = {
-          connection.whenSuccess { $0.close(promise: nil) }
-        }
-        if let persistent {
-          connection.whenSuccess { persistent.replace(with: $0) }
-        } else if let stream {
-          stream.onTermination = { _ in disconnect() }
-        } else {
-          response.futureResult.whenComplete { _ in disconnect() }
-        }
-      }
-      response.futureResult.whenSuccess { _ in persistent?.release() }
+    let connection = ServiceEndpoint.group.next().makePromise(of: (any Channel).self)
+    // The watermarks count parts of the body, which have at most 64 KiB each.
+    let body = BodyStream.makeSequence(
+      backPressureStrategy: .init(lowWatermark: 16, highWatermark: 64), finishOnDeinit: true,
+      delegate: StreamDelegate(connection: connection.futureResult))
+    let response = try await ServiceEndpoint.result(within: timeout) { [source = body.source] response in
+      let pending = PendingRequest(request: self, keepsAlive: false, response: response, stream: source)
+      connection.completeWith(endpoint.connect(within: timeout) { try addHandlers($0, pending, settings) })
+      connection.futureResult.cascadeFailure(to: response)
     }
+    return HTTPStream(status: response.status, body: body.sequence)
   }
 
   private func addHandlers(_ channel: any Channel, _ pending: PendingRequest, _ settings: TLSSettings?) throws {
@@ -103,13 +106,24 @@ extension HTTPRequest {
     if let tls, let settings {
       try pipeline.addHandler(TLSHandler(settings, connectingTo: tls.peer(at: endpoint)))
     }
-    try pipeline.addHTTPClientHandlers()
+    let decoder = ByteToMessageHandler(HTTPResponseDecoder(), maximumBufferSize: Self.maxUnparsedSize)
+    try pipeline.addHandlers(HTTPRequestEncoder(), decoder, NIOHTTPRequestHeadersValidator())
     if let idleTimeout { try pipeline.addHandler(IdleStateHandler(readTimeout: TimeAmount(idleTimeout))) }
     try pipeline.addHandler(ResponseReader(pending))
   }
 }
 
-private typealias BodyStream = AsyncThrowingStream<[UInt8], any Error>.Continuation
+private typealias BodyStream = NIOThrowingAsyncSequenceProducer<
+  [UInt8], any Error, NIOAsyncSequenceProducerBackPressureStrategies.HighLowWatermark, StreamDelegate
+>
+
+/// Resumes reading when the consumer of a stream has caught up, and closes the connection when the consumer is gone.
+private struct StreamDelegate: NIOAsyncSequenceProducerDelegate {
+  let connection: EventLoopFuture<any Channel>
+
+  func produceMore() { connection.whenSuccess { _ = $0.setOption(.autoRead, value: true) } }
+  func didTerminate() { connection.whenSuccess { $0.close(promise: nil) } }
+}
 
 /// A request, and the receivers of its response.
 private struct PendingRequest: Sendable {
@@ -118,7 +132,7 @@ private struct PendingRequest: Sendable {
   let response: EventLoopPromise<HTTPResponse>
   /// The receiver of a streamed body; nil if the body is collected. With a stream, `response` is fulfilled when the
   /// body begins.
-  let stream: BodyStream?
+  let stream: BodyStream.Source?
 
   var head: HTTPRequestHead {
     var headers: HTTPHeaders = [
@@ -175,7 +189,8 @@ private final class ResponseReader: ChannelDuplexHandler {
       if pending.stream != nil { pending.response.succeed(response) }
     case .body(let bytes):
       if let stream = pending.stream {
-        stream.yield(Array(bytes.readableBytesView))
+        let demand = stream.yield(Array(bytes.readableBytesView))
+        if demand == .stopProducing { _ = context.channel.setOption(.autoRead, value: false) }
       } else {
         read(bytes.readableBytesView)
         let hasReadEnough = response.body.count >= pending.request.bodyLimit && response.containsText
@@ -200,7 +215,9 @@ private final class ResponseReader: ChannelDuplexHandler {
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    if event is IdleStateHandler.IdleStateEvent { errorCaught(context: context, error: ConnectionFailure.timeout) }
+    let waitsForConsumer = (try? context.channel.syncOptions?.getOption(.autoRead)) == false
+    guard event is IdleStateHandler.IdleStateEvent, !waitsForConsumer else { return }
+    errorCaught(context: context, error: ConnectionFailure.timeout)
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
@@ -213,6 +230,6 @@ private final class ResponseReader: ChannelDuplexHandler {
   /// Fails the pending request. Has no effect after the end of the response.
   private func end(_ error: any Error) {
     pending.response.fail(error)
-    pending.stream?.finish(throwing: ConnectionFailure(error))
+    pending.stream?.finish(ConnectionFailure(error))
   }
 }

@@ -69,6 +69,29 @@ struct EngineTrackerTests {
     try await server.close()
   }
 
+  @Test("docker: a burst of events is read to its end, and neither fails the check nor closes the stream")
+  func burstOfEvents() async throws {
+    let directory = try TemporaryDirectory()
+    let burst = String(repeating: #"{"Action":"start","Actor":{"ID":"2"}}"# + "\n", count: 50_000)
+    let isSent = Atomic(false)
+    let isClosed = Atomic(false)
+    let server = try await engine(directory) { target in
+      guard target.hasPrefix("/events") else { return .answer(200, #"[{"Id":"1","State":"running","Status":"Up"}]"#) }
+      if target.contains("until") { return .answer(200, "") }
+      return .raw(
+        "HTTP/1.0 200 OK\r\n\r\n" + burst, whenSent: { isSent.store(true, ordering: .relaxed) },
+        whenClosed: { isClosed.store(true, ordering: .relaxed) })
+    }
+    let check = tracker(docker(directory, service: "proxy"), interval: .seconds(3600), timeout: .seconds(30))
+    await withTracker(check) { log in
+      await eventually("the burst is read") { isSent.load(ordering: .relaxed) }
+      await eventually("another check") { server.requests.count { $0.target.hasPrefix("/containers") } > 1 }
+      let hasStreamEnded = isClosed.load(ordering: .relaxed)
+      #expect(!log.wasEverDown && !hasStreamEnded)
+    }
+    try await server.close()
+  }
+
   @Test("docker: if Docker hangs, the tracker fails at the timeout, sends only one request, and recovers later")
   func hangs() async throws {
     let directory = try TemporaryDirectory()

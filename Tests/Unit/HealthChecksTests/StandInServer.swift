@@ -26,6 +26,8 @@ final class StandInServer: Sendable {
     case untilTheEnd(String)
     /// Closes the connection in the middle of the response.
     case rupture
+    /// Sends the text as it is, and keeps the connection open.
+    case raw(String, whenSent: @Sendable () -> Void = {}, whenClosed: @Sendable () -> Void = {})
   }
 
   private static let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -143,6 +145,10 @@ private final class Answerer: ChannelInboundHandler {
       method: head.method.rawValue, target: head.uri, host: head.headers.first(name: "host") ?? "")
     switch reply(request, context.channel) {
     case .silence: return
+    case .raw(let text, let whenSent, let whenClosed):
+      context.channel.closeFuture.whenComplete { _ in whenClosed() }
+      let encoder = try? context.pipeline.syncOperations.context(handlerType: HTTPResponseEncoder.self)
+      encoder?.writeAndFlush(NIOAny(ByteBuffer(string: text))).whenSuccess(whenSent)
     case .untilTheEnd(let body):
       context.write(wrapOutboundOut(.head(.init(version: .http1_0, status: .ok))), promise: nil)
       context.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: body)))), promise: nil)
