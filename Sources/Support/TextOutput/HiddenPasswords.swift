@@ -5,11 +5,24 @@ extension String {
   /// they are.
   public var hidingPasswords: String {
     guard contains("@") else { return self }
-    // The user may be an e-mail address, and the password may contain a slash. Digits before a slash are a port.
-    return replacing(#/(://[^\s:/]*:)(?!\d+/)([^\s'"]*)@/#) { match in
-      let (_, beforePassword, password) = match.output
-      return beforePassword + String(repeating: "*", count: password.count) + "@"
+    // One pass, because a regular expression needs quadratic time for a line with many URLs.
+    var text = Array(self)
+    var isInUser = false
+    var passwordStart: Int?
+    for (index, character) in enumerated() {
+      // The user may be an e-mail address, and the password may contain a slash or an `@`.
+      if character == ":", isInUser, passwordStart == nil, !text[(index + 1)...].beginsWithPort {
+        passwordStart = index + 1
+      } else if character == "@", let start = passwordStart {
+        for hidden in start..<index { text[hidden] = "*" }
+        passwordStart = index
+      } else if character.isWhitespace || character == "'" || character == "\"" {
+        passwordStart = nil
+      }
+      let endsUser = character.isWhitespace || character == ":" || character == "/"
+      if endsUser { isInUser = index >= 2 && text[(index - 2)...].starts(with: "://") }
     }
+    return String(text)
   }
 
   /// A program's path up to its first whitespace, with `…` for the rest. If a command lacks a comma, as in
@@ -18,4 +31,9 @@ extension String {
     guard let cut = unicodeScalars.firstIndex(where: \.properties.isWhitespace) else { return self }
     return String(unicodeScalars[..<cut]) + "…"
   }
+}
+
+extension ArraySlice<Character> {
+  /// Digits before a slash are a port, and not the beginning of a password.
+  fileprivate var beginsWithPort: Bool { first?.isNumber == true && drop(while: \.isNumber).first == "/" }
 }

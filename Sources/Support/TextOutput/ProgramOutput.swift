@@ -26,15 +26,27 @@ public enum ProgramOutput {
   /// - Parameter hasStrings: whether messages are in double quotes, with backslash escapes, as in JSON and in
   ///   Prometheus's labels.
   public static func hidden(in document: [UInt8], hasStrings: Bool) -> [UInt8] {
-    let mayHaveOutput = memchr(document, CInt(openingMark[0]), document.count) != nil
-    guard mayHaveOutput else { return document }
     var shown: [UInt8] = []
     var rest = document[...]
-    while let mark = rest.firstRange(of: openingMark) {
-      shown += rest[..<mark.lowerBound] + Array("“…”".utf8)
-      rest = droppingOutput(from: rest[mark.upperBound...], hasStrings: hasStrings)
+    while let offset = offset(of: openingMark[0], in: rest) {
+      shown += rest.prefix(offset)
+      rest = rest.dropFirst(offset)
+      if rest.starts(with: openingMark) {
+        shown += "“…”".utf8
+        rest = droppingOutput(from: rest.dropFirst(openingMark.count), hasStrings: hasStrings)
+      } else {
+        shown.append(rest.removeFirst())
+      }
     }
     return shown + rest
+  }
+
+  /// The standard library's `firstRange(of:)` would take a tenth of a second for a full history.
+  private static func offset(of byte: UInt8, in bytes: ArraySlice<UInt8>) -> Int? {
+    bytes.withUnsafeBytes { buffer in
+      guard let start = buffer.baseAddress, let match = memchr(start, CInt(byte), buffer.count) else { return nil }
+      return start.distance(to: match)
+    }
   }
 
   /// The bytes after the output with which `bytes` begins, and after its closing mark.
