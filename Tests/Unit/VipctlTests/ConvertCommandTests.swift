@@ -62,6 +62,55 @@ import TextOutput
     try await expectOutput(after: change, isPrivateBecause: "in/main.conf")
   }
 
+  // MARK: Included files
+
+  /// Replaces `in/more.conf` by `in/conf.d/more.conf`, and runs `convert` as a user who cannot read every file.
+  private func convert(including pattern: String, after change: String) async throws -> RunResult {
+    try await run(
+      "mkdir in/conf.d; mv in/more.conf in/conf.d; chmod 777 .", "sed -i 's|more.conf|\(pattern)|' in/main.conf",
+      change,
+      // Another user may not reach the build directory, but can execute an open file.
+      #"exec 3<"$0"; [ $(id -u) != 0 ] || user='setpriv --reuid 65534 --regid 65534 --clear-groups'"#,
+      "$user " + Self.convert.replacing(#""$0""#, with: "/proc/self/fd/3") + " --output vipd.yaml || echo status $?",
+      "chmod -R u+rwx in; ls")
+  }
+
+  @Test(
+    "Whatever an include reaches must be readable in full",
+    arguments: [
+      ("conf.d/*.conf", "touch in/conf.d/db.conf; chmod 0 in/conf.d/db.conf", "in/conf.d/db.conf: permission denied"),
+      ("conf.d/more.conf", "chmod 0 in/conf.d/more.conf", "in/conf.d/more.conf: permission denied"),
+      ("/etc/keepalived/conf.d/*.conf", "chmod 0 in/conf.d", "in/conf.d: permission denied"),
+      ("conf.d/*.conf", "chmod 111 in/conf.d", "in/conf.d: permission denied"),
+      ("conf.d/*.conf", "chmod 444 in/conf.d", "in/conf.d: permission denied"),
+      ("conf.d/more.conf", "chmod 0 in/conf.d", "in/conf.d: permission denied"),
+      ("*/more.conf", "mkdir -m 0 in/db.d", "in/db.d: permission denied"),
+      ("{conf.d,db.d}/*.conf", "mkdir -m 0 in/db.d", "in/db.d: permission denied"),
+      ("{conf.d/*.conf,db.d/*.conf}", "mkdir -m 0 in/db.d", "in/db.d: permission denied"),
+      ("conf.d/*.conf", "ln -s gone in/conf.d/db.conf", "in/conf.d/db.conf: no such file or directory"),
+      ("conf.d/*.conf", "mkfifo in/conf.d/db.conf", "in/conf.d/db.conf: not a regular file"),
+      ("conf.d/*.conf", "truncate --size 1048577 in/conf.d/db.conf", "in/conf.d/db.conf: larger than 1 MiB"),
+      ("conf.d", "true", "in/conf.d: is a directory"),
+    ])
+  func unreadableInclude(pattern: String, change: String, failure: String) async throws {
+    let run = try await convert(including: pattern, after: change)
+    #expect(run.output == "status 1\nin\n", "\(run.errors)")
+    #expect(run.errors.contains("error: cannot include \(failure)\n") && !run.errors.contains("no such file (copy"))
+  }
+
+  @Test(
+    "What an include does not need to read is no error",
+    arguments: [
+      ("conf.d/*", "mkdir in/conf.d/old"), ("conf.d/*", "mkdir -m 0 in/conf.d/old"), ("*/more.conf", "mkdir in/empty"),
+      ("conf.d/*.conf", "touch in/conf.d/db.bak; chmod 0 in/conf.d/db.bak"),
+      ("conf.d/more.conf", "chmod 111 in/conf.d"),
+      ("conf.d/*.conf", "mkdir in/empty; printf 'include empty/*\\ninclude missing/*\\n' >>in/main.conf"),
+    ])
+  func readableInclude(pattern: String, change: String) async throws {
+    let run = try await convert(including: pattern, after: change)
+    #expect(run.output == "in\nvipd.yaml\n", "\(run.errors)")
+  }
+
   @Test("There is no note about the mode without --output")
   func standardOutput() async throws {
     let run = try await run("chmod 600 in/main.conf", Self.convert)

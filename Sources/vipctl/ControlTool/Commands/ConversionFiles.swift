@@ -5,6 +5,7 @@ import Glibc
 import HealthChecks
 import HostTools
 import Synchronization
+import TextOutput
 
 /// Reads the scripts and included files that a keepalived.conf names, for `vipctl convert`. The module Convert is pure,
 /// and cannot do that itself.
@@ -12,6 +13,8 @@ final class ConversionFiles: Sendable {
   private let keepalivedDirectory = "/etc/keepalived/"
   /// The files that were read, and that not everyone can read. The conversion's result can quote any of them.
   let privatePaths = Mutex<[String]>([])
+  /// Each file or directory that an `include` has reached, but that cannot be read in full, as `PATH: CAUSE`.
+  let includeFailures = Mutex<[String]>([])
 
   /// Records a file that was read, unless it is public. Only root can find out that a directory hides it. May block.
   func recordIfPrivate(_ path: String) {
@@ -103,19 +106,47 @@ final class ConversionFiles: Sendable {
   }
 
   private func files(matching pattern: String) -> [KeepalivedSource] {
-    var found = glob_t()
-    defer { globfree(&found) }
-    guard glob(pattern, GLOB_BRACE, nil, &found) == 0 else { return [] }
-    return (0..<Int(found.gl_pathc)).compactMap { index in
-      guard let match = found.gl_pathv[index] else { return nil }
-      let name = String(cString: match)
-      guard let bytes = SmallFile.head(name, limit: SmallFile.maxTextSize) else { return nil }
-      recordIfPrivate(name)
-      return KeepalivedSource(file: name, text: String(decoding: bytes, as: UTF8.self))
+    recordClosedDirectories(in: pattern)
+    return paths(matching: pattern).compactMap { path in
+      guard let bytes = SmallFile.head(path, limit: SmallFile.maxTextSize + 1) else {
+        let isMatchedDirectory = errno == EISDIR && path != pattern
+        if !isMatchedDirectory { recordFailure(of: path, errno == EINVAL ? "not a regular file" : systemError(errno)) }
+        return nil
+      }
+      guard bytes.count <= SmallFile.maxTextSize else {
+        recordFailure(of: path, "larger than 1 MiB")
+        return nil
+      }
+      recordIfPrivate(path)
+      return KeepalivedSource(file: path, text: String(decoding: bytes, as: UTF8.self))
     }
   }
 
+  /// glob(3) treats a directory that it cannot enter or list like an empty one.
+  private func recordClosedDirectories(in pattern: String) {
+    for slash in pattern.indices where pattern[slash] == "/" {
+      let mustBeListed = pattern[slash...].dropFirst().prefix { $0 != "/" }.contains { "*?[".contains($0) }
+      let parent = pattern[..<slash]
+      let endsInBraces = parent.last { "{}".contains($0) } == "{"
+      for path in paths(matching: parent + (endsInBraces ? "}" : "")) {
+        let isClosed = access(path + "/", mustBeListed ? R_OK | X_OK : X_OK) != 0 && errno != ENOTDIR
+        if isClosed { recordFailure(of: path, systemError(errno)) }
+      }
+    }
+  }
+
+  private func recordFailure(of path: String, _ cause: String) {
+    includeFailures.withLock { $0.append("\(path): \(cause)") }
+  }
+
   // MARK: Paths
+
+  private func paths(matching pattern: String) -> [String] {
+    var found = glob_t()
+    defer { globfree(&found) }
+    guard glob(pattern, GLOB_BRACE, nil, &found) == 0 else { return [] }
+    return (0..<Int(found.gl_pathc)).compactMap { index in found.gl_pathv[index].map { String(cString: $0) } }
+  }
 
   private func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 

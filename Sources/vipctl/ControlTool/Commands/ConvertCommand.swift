@@ -49,6 +49,11 @@ struct ConvertCommand: ParsableCommand {
     let inputs = ConversionFiles()
     var hosts: [KeepalivedHost] = []
     for argument in files { hosts.append(try host(argument, after: hosts, from: inputs)) }
+    let failures = inputs.includeFailures.withLock { $0.uniqued }
+    for failure in failures { Terminal.report("error: cannot include \(failure)") }
+    guard failures.isEmpty else {
+      throw CommandFailure("no cluster file was generated (convert needs a readable copy of each included file)")
+    }
     guard Set(hosts.map(\.name)).count == hosts.count else {
       throw ValidationError("two hosts have the same name; give each as NAME=FILE")
     }
