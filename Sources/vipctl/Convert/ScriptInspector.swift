@@ -7,8 +7,9 @@ public struct ScriptInspector: Sendable {
     public let command: [String]
     /// The user, as the cluster file has it.
     public let user: String?
-    /// The path of the keepalived.conf.
+    /// The path of the file that has the command, and that of the host's keepalived.conf, which may include it.
     public let file: String
+    public let mainFile: String
     public let isTracker: Bool
   }
 

@@ -111,6 +111,24 @@ import TextOutput
     #expect(run.output == "in\nvipd.yaml\n", "\(run.errors)")
   }
 
+  @Test(
+    "For a script in an included file, /etc/keepalived is the main file's directory",
+    arguments: [
+      ("/etc/keepalived/c.sh", "in/c.sh", true), ("/etc/keepalived/conf.d/c.sh", "in/conf.d/c.sh", true),
+      ("/opt/c.sh", "in/c.sh", true), ("/opt/c.sh", "in/conf.d/c.sh", true),
+      ("/etc/keepalived/c.sh", "in/conf.d/c.sh", false),
+    ])
+  func copyOfScript(path: String, copy: String, isFound: Bool) async throws {
+    let run = try await convert(
+      including: "conf.d/*.conf",
+      after: """
+        sed -i 's|/etc/keepalived/check.sh|\(path)|' in/conf.d/more.conf
+        printf '#!/bin/sh\\npgrep nginx || systemctl stop keepalived\\n' >\(copy)
+        """)
+    #expect(run.output.hasPrefix("status 1") == isFound, "\(run.errors)")
+    #expect(run.errors.contains("save the result beside in/main.conf") == isFound)
+  }
+
   @Test("There is no note about the mode without --output")
   func standardOutput() async throws {
     let run = try await run("chmod 600 in/main.conf", Self.convert)

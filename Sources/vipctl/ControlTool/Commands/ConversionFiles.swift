@@ -38,7 +38,7 @@ final class ConversionFiles: Sendable {
   }
 
   private func inspect(_ script: ScriptInspector.Script) -> ScriptInspector.Result {
-    func locate(_ path: String) -> String { localPath(of: path, namedIn: script.file) }
+    func locate(_ path: String) -> String { localPath(of: path, in: script) }
     let command = script.command
     let program = command[0]
     let validation = ScriptValidation(command, user: script.user)
@@ -62,13 +62,16 @@ final class ConversionFiles: Sendable {
     return ScriptInspector.Result(warnings: warnings, texts: validation.texts(locate: locate))
   }
 
-  /// The path of a script's copy beside `file`; `path` itself if there is no copy, or if `file` is this host's own.
-  private func localPath(of path: String, namedIn file: String) -> String {
-    if file.hasPrefix(keepalivedDirectory) { return path }
-    let base = directory(of: file) ?? ""
-    let relativePath = String(path.trimmingPrefix(keepalivedDirectory))
+  /// The path of a script's copy; `path` itself if there is no copy, or if the configuration is this host's own.
+  ///
+  /// As for includes, /etc/keepalived means the directory of the main file.
+  private func localPath(of path: String, in script: ScriptInspector.Script) -> String {
+    if script.mainFile.hasPrefix(keepalivedDirectory) { return path }
+    let base = directory(of: script.mainFile) ?? ""
     let name = String(path.split(separator: "/").last ?? "")
-    return [base + relativePath, base + name].first(where: fileExists) ?? path
+    var copies = [base + path.trimmingPrefix(keepalivedDirectory), base + name]
+    if !path.hasPrefix(keepalivedDirectory) { copies.append((directory(of: script.file) ?? "") + name) }
+    return copies.first(where: fileExists) ?? path
   }
 
   private func isUnknownUser(_ user: String?) -> Bool {

@@ -46,7 +46,9 @@ struct ScriptConverter {
     if let role = hook.role { program.roles = [role] }
     warnOfTemporaryArgument(in: command, at: hook.place)
     let inspection = inspector.inspect(
-      .init(command: command, user: program.user, file: hook.place.file, isTracker: false))
+      .init(
+        command: command, user: program.user, file: hook.place.file, mainFile: host.settings.mainFile, isTracker: false)
+    )
     for warning in inspection.warnings {
       log.warning(warning, at: hook.place)
     }
@@ -56,7 +58,7 @@ struct ScriptConverter {
   // MARK: Checks
 
   /// The check that runs a `vrrp_script`, and its user as the cluster file has it.
-  func check(for script: KeepalivedSettings.Script, user userName: String?) -> (
+  func check(for script: KeepalivedSettings.Script, in settings: KeepalivedSettings) -> (
     kind: ClusterConfiguration.TrackerKind, user: String?
   ) {
     let words = withoutShell(script.command, for: .check, at: script.place)
@@ -74,17 +76,19 @@ struct ScriptConverter {
         at: script.place)
     }
     let command = Self.absolute(words)
-    let user = user(named: userName, at: script.place)
+    let user = user(named: script.user ?? settings.scriptUser, at: script.place)
     warnOfTemporaryArgument(in: command, at: script.place)
-    let inspection = inspector.inspect(.init(command: command, user: user, file: script.place.file, isTracker: true))
+    let inspection = inspector.inspect(
+      .init(command: command, user: user, file: script.place.file, mainFile: settings.mainFile, isTracker: true))
     let texts = inspection.texts
     if texts.contains(where: Self.startsBackgroundJob) {
       log.warning("the background jobs of a check die when it exits (use setsid)", about: script.name, at: script.place)
     }
     if let line = texts.lazy.compactMap({ ScriptText($0).lineThatStopsKeepalived }).first {
+      let neighbor = script.place.file == settings.mainFile ? "this file" : settings.mainFile
       log.error(
         "\(line) cannot move the address under vipd (replace it with `exit 1`, end the script with `exit 0`, and save the "
-          + "result beside this file; install it on each host when that host switches to vipd, and not before)",
+          + "result beside \(neighbor); install it on each host when that host switches to vipd, and not before)",
         about: script.name, at: script.place)
     } else {
       for warning in inspection.warnings { log.warning(warning, at: script.place) }

@@ -122,7 +122,7 @@ struct TrackerConverter {
       return Tracker(name: Name(cleaning: "link-\(link)"), kind: .interface(link), weight: track.weight ?? 0)
     case .script:
       guard let script = settings.scripts.first(where: { $0.name == track.name }) else { return nil }
-      return tracker(name, for: script, weight: track.weight ?? script.weight, user: script.user ?? settings.scriptUser)
+      return tracker(name, for: script, weight: track.weight ?? script.weight, in: settings)
     case .process:
       guard let process = settings.processes.first(where: { $0.name == track.name }) else { return nil }
       return tracker(name, for: process, weight: track.weight ?? process.weight)
@@ -132,10 +132,12 @@ struct TrackerConverter {
     }
   }
 
-  private func tracker(_ name: TrackerName, for script: KeepalivedSettings.Script, weight: Int, user: String?)
+  private func tracker(
+    _ name: TrackerName, for script: KeepalivedSettings.Script, weight: Int, in settings: KeepalivedSettings
+  )
     -> Tracker
   {
-    let check = scripts.check(for: script, user: user)
+    let check = scripts.check(for: script, in: settings)
     var tracker = Tracker(
       name: name, kind: check.kind, weight: weight, interval: Duration(roundingSeconds: script.interval),
       timeout: Duration(roundingSeconds: script.timeout ?? script.interval), rise: script.rise, fall: script.fall)

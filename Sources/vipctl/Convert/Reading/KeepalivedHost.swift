@@ -28,6 +28,8 @@ struct KeepalivedSettings: Sendable {
   static let maxWeight = 253
   static let maxPasswordBytes = 8
 
+  /// The path of the host's keepalived.conf, which may include other files.
+  let mainFile: String
   /// The version of VRRP for instances that name none.
   var version = 2
   var scriptUser: String?

@@ -3,11 +3,12 @@ import NetworkTypes
 
 /// Reads the settings from the statements of keepalived.conf, and reports everything that it cannot read.
 struct KeepalivedReader {
-  private(set) var settings = KeepalivedSettings()
+  private(set) var settings: KeepalivedSettings
   private let log: FindingLog
   private var values: KeepalivedValueReader { KeepalivedValueReader(log: log) }
 
   init(_ file: KeepalivedFile, log: FindingLog) {
+    settings = KeepalivedSettings(mainFile: file.path)
     self.log = log
     log.add(contentsOf: file.findings)
     for statement in file.statements { readTopLevel(statement) }
