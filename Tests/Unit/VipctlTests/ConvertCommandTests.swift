@@ -129,6 +129,21 @@ import TextOutput
     #expect(run.errors.contains("save the result beside in/main.conf") == isFound)
   }
 
+  @Test(
+    "A script that cannot be read gets a warning",
+    arguments: [
+      ("chmod 111 in/check.sh", "in/check.sh"),
+      ("mkdir -m 0 in/bin; sed -i 's|check.sh|bin/db.sh|' in/conf.d/more.conf", "in/bin/db.sh"),
+      ("chmod 0 in/check.sh; sed -i 's|/etc|/bin/sh &|' in/conf.d/more.conf", "in/check.sh"),
+      ("true", nil), ("rm in/check.sh", nil), ("sed -i 's|-psecret|/etc /dev/null|' in/conf.d/more.conf", nil),
+    ] as [(String, String?)])
+  func unreadableScript(change: String, path: String?) async throws {
+    let run = try await convert(including: "conf.d/*.conf", after: change)
+    let warnings = run.errors.matches(of: /warning: (\S+) was not examined: ([a-z ]+) \(/).map { "\($0.1): \($0.2)" }
+    #expect(run.output == "in\nvipd.yaml\n", "\(run.errors)")
+    #expect(warnings == (path.map { ["\($0): permission denied"] } ?? []))
+  }
+
   @Test("There is no note about the mode without --output")
   func standardOutput() async throws {
     let run = try await run("chmod 600 in/main.conf", Self.convert)

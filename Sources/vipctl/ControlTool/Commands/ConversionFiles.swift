@@ -11,6 +11,8 @@ import TextOutput
 /// and cannot do that itself.
 final class ConversionFiles: Sendable {
   private let keepalivedDirectory = "/etc/keepalived/"
+  /// The errors for a path that is missing, or is no regular file.
+  private static let errorsOfNoScript = [ENOENT, ENOTDIR, EISDIR, EINVAL]
   /// The files that were read, and that not everyone can read. The conversion's result can quote any of them.
   let privatePaths = Mutex<[String]>([])
   /// Each file or directory that an `include` has reached, but that cannot be read in full, as `PATH: CAUSE`.
@@ -55,6 +57,10 @@ final class ConversionFiles: Sendable {
     }
 
     var warnings: [String] = []
+    for path in paths.map(locate) where SmallFile.head(path) == nil && !Self.errorsOfNoScript.contains(errno) {
+      let cause = systemError(errno)
+      warnings.append("\(path) was not examined: \(cause) (if it is a script, convert again with a readable copy)")
+    }
     if let problem { warnings.append("vipd would not run it: \(problem)") }
     if let dependence = validation.dependenceOnKeepalived(isTracker: script.isTracker, locate: locate) {
       warnings.append("\(paths.last ?? program): \(dependence)")
@@ -71,7 +77,8 @@ final class ConversionFiles: Sendable {
     let name = String(path.split(separator: "/").last ?? "")
     var copies = [base + path.trimmingPrefix(keepalivedDirectory), base + name]
     if !path.hasPrefix(keepalivedDirectory) { copies.append((directory(of: script.file) ?? "") + name) }
-    return copies.first(where: fileExists) ?? path
+    let hiddenCopy = copies.first { !fileExists($0) && errno == EACCES }
+    return copies.first(where: fileExists) ?? hiddenCopy ?? path
   }
 
   private func isUnknownUser(_ user: String?) -> Bool {
