@@ -57,7 +57,10 @@ import TextOutput
 
   @Test(
     "A file below a private directory is private", .needsRoot,
-    arguments: ["chmod 700 in", "chmod 700 .; mkdir below; mv in below; cd below"])
+    arguments: [
+      "chmod 700 in", "chmod 700 .; mkdir below; mv in below; cd below", "chown nobody in; chmod 700 in",
+      "chown :$(id -g nobody) in; chmod 750 in",
+    ])
   func privateDirectory(change: String) async throws {
     try await expectOutput(after: change, isPrivateBecause: "in/main.conf")
   }

@@ -11,6 +11,8 @@ import TextOutput
 /// and cannot do that itself.
 final class ConversionFiles: Sendable {
   private let keepalivedDirectory = "/etc/keepalived/"
+  /// A user and group ID that distributions do not assign. Unlike `nobody`, it owns no files.
+  private static let unusedID: UInt32 = 65530
   /// The errors for a path that is missing, or is no regular file.
   private static let errorsOfNoScript = [ENOENT, ENOTDIR, EISDIR, EINVAL]
   /// The files that were read, and that not everyone can read. The conversion's result can quote any of them.
@@ -23,7 +25,8 @@ final class ConversionFiles: Sendable {
     var file = stat()
     let hasPublicMode = stat(path, &file) == 0 && file.st_mode & (S_IRGRP | S_IROTH) == S_IRGRP | S_IROTH
     // A relative path would skip the directories above the working directory.
-    let isPublic = hasPublicMode && canRead(ScriptValidation.resolvingLinks(in: path), as: "nobody") != false
+    let absolutePath = ScriptValidation.resolvingLinks(in: path)
+    let isPublic = hasPublicMode && canRead(absolutePath, user: Self.unusedID, group: Self.unusedID) != false
     if !isPublic { privatePaths.withLock { $0.append(path) } }
   }
 
