@@ -36,7 +36,7 @@ struct DoctorTestbed: Sendable {
     "vipctl check", "vipctl explain", "vipctl reload", "ip -brief", "ip route", "ip neighbor show", "ethtool",
     "systemctl status",
     "nmcli --fields", "timedatectl", "journalctl", "ls /usr/share/doc", "nc -vz", "curl -v", "namei -l", "grep -n",
-    "pgrep", "cat ", "docker ps",
+    "pgrep", "cat ", "docker ps", "install -m 600 -v -- ",
     "nft list", "nft insert rule", "iptables -I", "iptables-legacy -I", "ip6tables -I",
     "ip6tables-legacy -I", "sysctl -w net.ipv4.ip_nonlocal_bind=1", "sysctl -w net.ipv6.ip_nonlocal_bind=1",
     "echo 'net.ipv", "/run/check", "sudo setpriv --reuid vipd-checks --regid vipd --init-groups /run/",

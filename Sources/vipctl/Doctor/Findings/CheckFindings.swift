@@ -45,12 +45,15 @@ struct CheckFindings {
   }
 
   private func untrustedFileNote(because problem: String) -> Problem {
-    Problem(
+    let path = context.file.path
+    let isPipe = path == ClusterFile.standardInputPath || path.hasPrefix("/dev/")
+    return Problem(
       .notChecked, .note, Doctor.allChecks, seen: "the doctor has run none of this file's checks: \(problem)",
       why: "whoever can change the cluster file could use its checks to act as \(Account.ownName)",
       advice:
         "to have them run, make a copy that only \(Account.ownName) can change, review it, and pass it with --config",
-      fix: [])
+      // Neither the umask nor the mode of the current directory affects this copy.
+      fix: ["install -m 600 -v -- \(isPipe ? "FILE" : path.shellWord) \"$(mktemp -d)\""])
   }
 
   private func sandboxNote(for trackers: [String]) -> Problem {

@@ -119,7 +119,7 @@ struct ChosenPathTests {
       try node.addAccounts()
       try node.write(cluster.fileText, toRun: "vipd.yaml")
       try await startTracingServer(in: cluster)
-      try node.perform("install -m 666 /dev/null /run/trace", "chmod 666 /run/root.sock")
+      try node.perform("install -m 666 /dev/null /run/trace", "chmod 666 /run/root.sock", "mkdir -m 1777 /run/tmp")
       for example in cases {
         try node.perform(
           "cd /run", "rm -rf home", "umask \(example.umask)", "mkdir home", "cat vipd.yaml >home/vipd.yaml",
@@ -138,6 +138,14 @@ struct ChosenPathTests {
           let note = try #require(page.split(separator: "\n\n").first { $0.contains("note: health checks") })
           #expect(trace == "" && lastLine.contains("the health checks were not run"), "\(example)")
           #expect(note.contains("make a copy that only \(example.caller)") && !page.contains(/chown|chmod/))
+          // The suggested command must also work if new files are writable for a shared group.
+          let command = String(try #require(note.firstMatch(of: /install .*/)).output)
+          let inSharedGroup = ["--reuid", example.caller, "--regid", "bob", "--clear-groups"]
+          let line = "umask 002; export TMPDIR=/run/tmp; \(command)"
+          let printed = try node.run("setpriv", inSharedGroup + ["sh", "-c", line]).output
+          let copy = String(try #require(printed.firstMatch(of: #//run/tmp/tmp\.\w+/vipd\.yaml/#), "\(printed)").output)
+          _ = try node.run("setpriv", inSharedGroup + doctor.replacing(["/run/home/vipd.yaml"], with: [copy]))
+          #expect(try node.shell("cat /run/trace; : >/run/trace").contains("DELETE /http"), "\(example)")
         }
       }
     }
