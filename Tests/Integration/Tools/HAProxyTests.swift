@@ -5,11 +5,21 @@ import Testing
 
 @testable import ClusterSupport
 
-/// Follows the nginx tutorial's section about HAProxy, with the page's own frontend and commands.
+/// Follows the nginx tutorial's section about HAProxy, with the page's own frontend and commands. The clients'
+/// frontend is the reader's.
 @Suite("HAProxy through the virtual address", .secondTier, .runsClusters)
 struct HAProxyTests {
   private static let page = "Nginx.md"
   private static let address = "192.168.20.10"
+  /// The `maxconn` of the clients' frontend.
+  private static let maxClients = 40
+
+  /// What the reader adds to HAProxy's file, and types to create the cluster file.
+  private struct Recipe {
+    var clientsFrontend = "bind :80"
+    var healthFrontend: String
+    var commands: String
+  }
 
   /// Two hosts, each with vipd, HAProxy, and a backend that responds with the host's name.
   private struct Pair {
@@ -17,16 +27,22 @@ struct HAProxyTests {
     let reader: PageReader
     var proxies: [String: NodeProcess] = [:]
 
-    /// Writes a host's configuration of HAProxy around a frontend, and returns its path.
+    /// Writes a host's configuration of HAProxy with a recipe's frontends, and returns its path.
     @discardableResult
-    func configure(_ host: String, frontend: String, hasBackend: Bool = true) throws -> String {
+    func configure(_ host: String, with recipe: Recipe, hasBackend: Bool = true) throws -> String {
       let text = """
+        global
+            maxconn \(2 * maxClients)
         defaults
             mode http
             timeout connect 5s
             timeout client 50s
             timeout server 50s
-        \(frontend)
+        frontend clients
+            \(recipe.clientsFrontend)
+            maxconn \(maxClients)
+            default_backend app
+        \(recipe.healthFrontend)
         backend app
             server local 127.0.0.1:\(hasBackend ? 8080 : 8081) check
 
@@ -55,33 +71,48 @@ struct HAProxyTests {
     func waitForResponse(_ text: String) async throws {
       try await wait(for: "curl --silent --max-time 5 http://\(address)/", on: "laptop", toSay: text)
     }
+
+    /// The number of moves in the history, including the first election.
+    func moves() throws -> Int { try reader.require("vipctl history", on: "web1").ranges(of: "→").count }
+
+    /// Opens more connections than fit into HAProxy and its default backlog.
+    func connectCrowd() throws -> [OpenConnection] {
+      try testbed.client.living().inNetwork {
+        Result { try (0..<3 * maxClients).map { _ in try OpenConnection(to: address, port: 80, timeout: 15) } }
+      }.get()
+    }
   }
 
-  private let frontend: String
+  private let tutorial: DocumentationPage
+  private let recipe: Recipe
 
-  init() throws { frontend = try DocumentationPage.block(of: Self.page, with: "frontend clients") }
+  init() throws {
+    tutorial = try #require(try DocumentationPage.all().first { $0.name == Self.page })
+    recipe = Recipe(
+      healthFrontend: try DocumentationPage.block(of: Self.page, with: "frontend health"),
+      commands: try DocumentationPage.block(of: Self.page, with: ":8404/healthz"))
+  }
 
-  private func withPair(frontend: String, _ body: (Pair) async throws -> Void) async throws {
+  /// The first code in the page's sentences that matches a pattern.
+  private func inlineCode(_ pattern: Regex<Substring>) throws -> String {
+    String(try #require(tutorial.text.split(separator: "`").first { $0.wholeMatch(of: pattern) != nil }))
+  }
+
+  /// Runs `body` when web1 serves the address, and web2 has confirmed that.
+  private func withPair(following recipe: Recipe, _ body: (Pair) async throws -> Void) async throws {
     try await Testbed.with(PageReader.Environment.nginx.layout) { testbed in
       var pair = Pair(testbed: testbed, reader: try PageReader(testbed, .nginx))
       try await pair.reader.prepare()
       for node in testbed.nodes {
         try pair.reader.require("systemctl stop nginx && apt-get install vipd", on: node.name)
         try await node.startHTTPService(port: 8080)
-        let file = try pair.configure(node.name, frontend: frontend)
+        let file = try pair.configure(node.name, with: recipe)
         pair.proxies[node.name] = try node.spawn("haproxy", ["-W", "-f", file])
       }
-      let tutorial = try #require(try DocumentationPage.all().first { $0.name == Self.page })
-      try pair.reader.require(DocumentationPage.block(of: Self.page, with: "127.0.0.1/healthz"), on: "web1")
+      try pair.reader.require(recipe.commands, on: "web1")
       for start in ["tar ", "systemctl enable"] {
         try await pair.reader.type(#require(tutorial.commands.first { $0.text.hasPrefix(start) }), of: tutorial)
       }
-      try await body(pair)
-    }
-  }
-
-  private func withHealthyPair(_ body: (Pair) async throws -> Void) async throws {
-    try await withPair(frontend: frontend) { pair in
       try await pair.wait(for: "vipctl status", on: "web1", toSay: "OK, \(Self.address) is reachable from web2")
       try await pair.waitForResponse("web1")
       try await body(pair)
@@ -90,44 +121,79 @@ struct HAProxyTests {
 
   @Test("Reloads move nothing, and a stop moves the address")
   func reloadsAndStop() async throws {
-    try await withHealthyPair { pair in
-      func moves() throws -> Int { try pair.reader.require("vipctl history", on: "web1").ranges(of: "→").count }
-      let before = try moves()
+    try await withPair(following: recipe) { pair in
+      try await pair.wait(for: "vipctl check", on: "web2", toSay: "if no standby can connect to port 80, but")
+      let before = try pair.moves()
       try #require(before > 0, "the history has the first election")
       for _ in 1...12 {
         try await pair.reload()
         try await pair.waitForResponse("web1")
       }
-      #expect(try moves() == before)
+      #expect(try pair.moves() == before)
       pair.proxies["web1"]?.send(SIGTERM)
       try await pair.waitForResponse("web2")
     }
   }
 
+  @Test("A crowd beyond maxconn moves nothing, and breaks no connection")
+  func crowd() async throws {
+    var recipe = recipe
+    recipe.clientsFrontend += "\n" + (try inlineCode(/backlog \d+/))
+    try await withPair(following: recipe) { pair in
+      let before = try pair.moves()
+      let crowd = try pair.connectCrowd()
+      // Twice as long as a check needs to fail by timeouts.
+      try await Task.sleep(for: .seconds(10))
+      try #require(try pair.moves() == before)
+      let request = Array("GET / HTTP/1.0\r\n\r\n".utf8)
+      let responses = crowd.map { String(decoding: $0.exchange(request, expecting: 4096), as: UTF8.self) }
+      #expect(responses.allSatisfy { $0.contains("web1") })
+    }
+  }
+
+  @Test("The same crowd moves the address if the check uses the clients' frontend, as the page warns")
+  func crowdBeforeTheCheck() async throws {
+    let shared = Recipe(
+      clientsFrontend: "bind :80\nbacklog 4096\nmonitor-uri /healthz", healthFrontend: "",
+      commands: recipe.commands.replacing(":8404", with: ""))
+    try await withPair(following: shared) { pair in
+      let crowd = try pair.connectCrowd()
+      try await pair.wait(for: "vipctl history", on: "web1", toSay: "http failed on web1")
+      withExtendedLifetime(crowd) {}
+    }
+  }
+
   @Test("A dead backend moves the address only with `monitor fail`")
   func deadBackend() async throws {
-    let tutorial = try #require(try DocumentationPage.all().first { $0.name == Self.page })
-    let rule = try #require(tutorial.text.firstMatch(of: /`(monitor fail .*?)`/)).output.1
-    try await withHealthyPair { pair in
-      try pair.configure("web1", frontend: frontend, hasBackend: false)
+    var recipe = recipe
+    recipe.commands += #"sed -i 's/^  http: {/&\#(try inlineCode(/fall: \d+, rise: \d+/)), /' /etc/vipd/vipd.yaml"#
+    try await withPair(following: recipe) { pair in
+      try pair.reader.require("grep 'fall.*rise' /etc/vipd/vipd.yaml", on: "web2")
+      try pair.configure("web1", with: recipe, hasBackend: false)
       try await pair.reload()
       try await pair.waitForResponse("503 Service Unavailable")
-      try pair.reader.require("curl --silent --fail http://127.0.0.1/healthz", on: "web1")
+      try pair.reader.require("curl --silent --fail http://127.0.0.1:8404/healthz", on: "web1")
       #expect(pair.testbed.holders(of: Self.address).map(\.name) == ["web1"])
 
-      try pair.configure("web1", frontend: frontend + "    \(rule)", hasBackend: false)
+      recipe.healthFrontend += try inlineCode(/monitor fail .*/)
+      try pair.configure("web1", with: recipe, hasBackend: false)
       try await pair.reload()
       try await pair.waitForResponse("web2")
     }
   }
 
-  @Test("A frontend that binds only the virtual address fails the check on both hosts")
+  @Test("Without `failover`, a frontend that binds only the virtual address works, also for a drain and a stop")
   func virtualAddressOnly() async throws {
-    try await withPair(frontend: frontend.replacing(":80", with: "\(Self.address):80")) { pair in
-      try await pair.waitForResponse("web")
-      for host in ["web1", "web2"] {
-        try await pair.wait(for: "vipctl status", on: host, toSay: "http fails: 127.0.0.1:80: connection refused")
-      }
+    var recipe = recipe
+    recipe.clientsFrontend = "bind \(Self.address):80"
+    recipe.commands.replace(/verify: \{.*\}/, with: try inlineCode(/verify: \{tcp: \d+\}/))
+    try await withPair(following: recipe) { pair in
+      try pair.reader.require("vipctl drain", on: "web1")
+      try await pair.waitForResponse("web2")
+      try pair.reader.require("vipctl resume", on: "web1")
+      try await pair.waitForResponse("web1")
+      pair.proxies["web1"]?.send(SIGTERM)
+      try await pair.waitForResponse("web2")
     }
   }
 }
