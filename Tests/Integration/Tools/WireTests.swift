@@ -36,8 +36,8 @@ struct WireTests {
     }
   }
 
-  @Test("Advertisements of both families follow RFC 9568, and no frame is malformed")
-  func advertisements() async throws {
+  @Test("Unicast advertisements have the expected fields, the nodes' own sources, and keepalived's checksum")
+  func unicastAdvertisementFields() async throws {
     try await capture(ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.40/24", "fd10::39/64"])) { wire in
       let all = try wire.fields(Self.fields, of: Self.advertisements)
       let (v6, v4) = (all.filter { $0["ip.src"] == "" }, all.filter { $0["ip.src"] != "" })

@@ -87,7 +87,7 @@ import VRRP
     await harness.end()
   }
 
-  @Test("Any router may participate in a group; unknown ones are listed by address, at most 32 of them")
+  @Test("Unknown senders in a group are listed by address, at most 32 of them")
   func strangers() async throws {
     let harness = try harness(priorities: [200, 150, 100], addresses: "[10.0.0.9/24]")
     for number in 100..<150 {
