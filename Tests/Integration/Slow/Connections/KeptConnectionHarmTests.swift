@@ -115,11 +115,15 @@ struct KeptConnectionHarmTests {
         // Until the busy client has repeated a segment.
         try await Task.sleep(for: .milliseconds(900))
       }
-      // On a busy machine, the pause may have been longer than what is promised.
-      let wasTooLong = Instant.now() - begin > .seconds(3)
+      let pause = Instant.now() - begin
       try await cluster.holder(is: "n1")
       let broken = idle.count { !$0.isWhole } + busy.stop().broken
-      #expect(broken == 0 || wasTooLong)
+      // On a busy machine, the pause may be longer than what is promised. The test then reports a known issue.
+      withKnownIssue("the pause took \(pause), so this run proves nothing") {
+        #expect(pause <= .seconds(3) && broken == 0)
+      } when: {
+        pause > .seconds(3)
+      }
     }
   }
 
