@@ -114,6 +114,12 @@ import TextOutput
     #expect(run.output == "in\nvipd.yaml\n", "\(run.errors)")
   }
 
+  @Test("The name of the main file's directory is no pattern")
+  func directoryWithWildcards() async throws {
+    let run = try await run("mv in 'in[1]{a,b}'", Self.convert.replacing("in/", with: "'in[1]{a,b}'/"))
+    #expect(run.code == 0 && run.output.contains("-psecret"), "\(run.errors)")
+  }
+
   @Test(
     "For a script in an included file, /etc/keepalived is the main file's directory",
     arguments: [

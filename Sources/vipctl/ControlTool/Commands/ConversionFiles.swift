@@ -115,7 +115,8 @@ final class ConversionFiles: Sendable {
   }
 
   private func files(matching pattern: String, beside file: String) -> [KeepalivedSource] {
-    files(matching: (directory(of: file) ?? "./") + pattern)
+    let escapedDirectory = (directory(of: file) ?? "./").replacing(#/[\\*?\[{}]/#) { "\\" + $0.output }
+    return files(matching: escapedDirectory + pattern)
   }
 
   private func files(matching pattern: String) -> [KeepalivedSource] {
