@@ -13,8 +13,6 @@ final class ConversionFiles: Sendable {
   private let keepalivedDirectory = "/etc/keepalived/"
   /// A user and group ID that distributions do not assign. Unlike `nobody`, it owns no files.
   private static let unusedID: UInt32 = 65530
-  /// The errors for a path that is missing, or is no regular file.
-  private static let errorsOfNoScript = [ENOENT, ENOTDIR, EISDIR, EINVAL]
   /// The files that were read, and that not everyone can read. The conversion's result can quote any of them.
   let privatePaths = Mutex<[String]>([])
   /// Each file or directory that an `include` has reached, but that cannot be read in full, as `PATH: CAUSE`.
@@ -59,11 +57,7 @@ final class ConversionFiles: Sendable {
       problem = "\(program): its first line is not of the form #!/bin/sh"
     }
 
-    var warnings: [String] = []
-    for path in paths.map(locate) where SmallFile.head(path) == nil && !Self.errorsOfNoScript.contains(errno) {
-      let cause = systemError(errno)
-      warnings.append("\(path) was not examined: \(cause) (if it is a script, convert again with a readable copy)")
-    }
+    var warnings = paths.map(locate).compactMap(warningIfUnreadable)
     if let problem { warnings.append("vipd would not run it: \(problem)") }
     if let dependence = validation.dependenceOnKeepalived(isTracker: script.isTracker, locate: locate) {
       warnings.append("\(paths.last ?? program): \(dependence)")
@@ -82,6 +76,14 @@ final class ConversionFiles: Sendable {
     if !path.hasPrefix(keepalivedDirectory) { copies.append((directory(of: script.file) ?? "") + name) }
     let hiddenCopy = copies.first { !fileExists($0) && errno == EACCES }
     return copies.first(where: fileExists) ?? hiddenCopy ?? path
+  }
+
+  /// Nil if the file can be read, is missing, or is no regular file.
+  private func warningIfUnreadable(_ path: String) -> String? {
+    guard SmallFile.head(path) == nil else { return nil }
+    let code = errno
+    if [ENOENT, ENOTDIR, EISDIR, EINVAL].contains(code) { return nil }
+    return "\(path) was not examined: \(systemError(code)) (if it is a script, convert again with a readable copy)"
   }
 
   private func isUnknownUser(_ user: String?) -> Bool {
@@ -123,8 +125,9 @@ final class ConversionFiles: Sendable {
     recordClosedDirectories(in: pattern)
     return paths(matching: pattern).compactMap { path in
       guard let bytes = SmallFile.head(path, limit: SmallFile.maxTextSize + 1) else {
-        let isMatchedDirectory = errno == EISDIR && path != pattern
-        if !isMatchedDirectory { recordFailure(of: path, errno == EINVAL ? "not a regular file" : systemError(errno)) }
+        let code = errno
+        let isMatchedDirectory = code == EISDIR && path != pattern
+        if !isMatchedDirectory { recordFailure(of: path, code == EINVAL ? "not a regular file" : systemError(code)) }
         return nil
       }
       guard bytes.count <= SmallFile.maxTextSize else {
@@ -136,11 +139,13 @@ final class ConversionFiles: Sendable {
     }
   }
 
-  /// glob(3) treats a directory that it cannot enter or list like an empty one.
+  /// Records each directory on a pattern's way that cannot be entered or listed. glob(3) treats it like an empty one.
   private func recordClosedDirectories(in pattern: String) {
     for slash in pattern.indices where pattern[slash] == "/" {
-      let mustBeListed = pattern[slash...].dropFirst().prefix { $0 != "/" }.contains { "*?[".contains($0) }
       let parent = pattern[..<slash]
+      let child = pattern[slash...].dropFirst().prefix { $0 != "/" }
+      let mustBeListed = child.contains { "*?[".contains($0) }
+      // In `{a/x,b/y}`, the parent `{a` needs its closing brace.
       let endsInBraces = parent.last { "{}".contains($0) } == "{"
       for path in paths(matching: parent + (endsInBraces ? "}" : "")) {
         let isClosed = access(path + "/", mustBeListed ? R_OK | X_OK : X_OK) != 0 && errno != ENOTDIR

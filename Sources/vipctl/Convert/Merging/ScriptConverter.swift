@@ -45,11 +45,9 @@ struct ScriptConverter {
     program.user = user(named: hook.user ?? host.settings.scriptUser, at: hook.place)
     if let role = hook.role { program.roles = [role] }
     warnOfTemporaryArgument(in: command, at: hook.place)
-    let inspection = inspector.inspect(
-      .init(
-        command: command, user: program.user, file: hook.place.file, mainFile: host.settings.mainFile, isTracker: false)
-    )
-    for warning in inspection.warnings {
+    let script = ScriptInspector.Script(
+      command: command, user: program.user, file: hook.place.file, mainFile: host.settings.mainFile, isTracker: false)
+    for warning in inspector.inspect(script).warnings {
       log.warning(warning, at: hook.place)
     }
     return program
