@@ -4,7 +4,7 @@ import Testbed
 import Testing
 import TextOutput
 
-/// One fault on n1 of three nodes, and how often the address must move.
+/// One fault on n1, and how often the address must move.
 struct FaultTableRow: Sendable, CustomTestStringConvertible {
   /// The daemon's limit of open files: the lowest with which it starts.
   private static let maxDescriptors = 128
@@ -19,11 +19,11 @@ struct FaultTableRow: Sendable, CustomTestStringConvertible {
     self.happen = happen
   }
 
-  func expectMoves() async throws {
+  func expectMoves(nodes: Int) async throws {
     var file = ClusterFile(interval: "500ms")
-    // The priorities are far apart, so that n3 does not take over before n2 on a busy machine.
+    // The priorities are far apart, so that n3's Active_Down_Timer does not fire before n2's on a busy machine.
     file.priorities = [250, 200, 50]
-    try await Cluster.with(file, daemons: false) { cluster in
+    try await Cluster.with(file, on: .lan(nodes: nodes), daemons: false) { cluster in
       try startWithLimits(cluster)
       let watch = try cluster.watchHolders()
       try await cluster.settleOnN1()

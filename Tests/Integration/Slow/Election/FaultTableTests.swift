@@ -4,14 +4,11 @@ import Testing
 
 @testable import ClusterSupport
 
-/// The fault table: each fault happens to n1 of three nodes, and is then undone. The address must move the expected
-/// number of times, and be on n1 before and after.
+/// The fault table: each fault happens to n1, and is then undone. The address must move the expected number of times,
+/// and be on n1 before and after.
 @Suite("The fault table", .secondTier, .runsClusters, .printsDaemonLogs)
 struct FaultTableTests {
   private static let rows: [FaultTableRow] = [
-    .init("SIGKILL, and no restart", moves: 2) { try await $0.failOver(.daemonKill) },
-    .init("SIGSTOP for 8 s", moves: 2) { try await $0.stall(for: .seconds(8)) },
-    .init("frozen for 6 s", moves: 2) { try await $0.freeze(for: .seconds(6)) },
     .init("link cut", moves: 2) { try await $0.cutLink() },
     // n1 keeps the address during the partition, so only n2 takes it.
     .init("partition, healed", moves: 1) { try await $0.failOver(.portSilent) },
@@ -24,11 +21,24 @@ struct FaultTableTests {
     .init("reload of a broken file", moves: 0) { try await $0.reloadBrokenFile() },
     .init("disk full, drain and resume", moves: 2) { try await $0.fillDisk() },
     .init("all descriptors for clients taken", moves: 0) { try await $0.exhaustDescriptors() },
+  ]
+
+  /// The faults after which a standby takes over because n1's lease has ended.
+  private static let leaseRows: [FaultTableRow] = [
+    .init("SIGKILL, and no restart", moves: 2) { try await $0.failOver(.daemonKill) },
+    .init("SIGSTOP for 8 s", moves: 2) { try await $0.stall(for: .seconds(8)) },
+    .init("frozen for 6 s", moves: 2) { try await $0.freeze(for: .seconds(6)) },
     .init("netlink overrun while stopped", moves: 2) { try await $0.overrunNetlink() },
   ]
 
   @Test("Each fault moves the address the expected number of times, there and back", arguments: rows)
-  func row(_ row: FaultTableRow) async throws { try await row.expectMoves() }
+  func row(_ row: FaultTableRow) async throws { try await row.expectMoves(nodes: 3) }
+
+  /// At the end of a lease, the successor is only 30 ms ahead of the next standby, however far apart their priorities
+  /// are. A busy machine can delay it for longer, so this cluster has one standby. The scenario
+  /// `successor-stalls-as-the-lease-ends` tests the order of two standbys.
+  @Test("A fault that outlasts the lease moves the address once, and back", arguments: leaseRows)
+  func leaseRow(_ row: FaultTableRow) async throws { try await row.expectMoves(nodes: 2) }
 }
 
 // MARK: - The faults
