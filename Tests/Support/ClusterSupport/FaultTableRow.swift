@@ -19,7 +19,8 @@ struct FaultTableRow: Sendable, CustomTestStringConvertible {
     self.happen = happen
   }
 
-  func expectMoves(nodes: Int) async throws {
+  /// - Parameter knownDetours: sequences of new holders that count as a known issue, and not as a failure.
+  func expectMoves(nodes: Int = 3, knownDetours: Set<[String]> = []) async throws {
     var file = ClusterFile(interval: "500ms")
     // The priorities are far apart, so that n3's Active_Down_Timer does not fire before n2's on a busy machine.
     file.priorities = [250, 200, 50]
@@ -34,7 +35,12 @@ struct FaultTableRow: Sendable, CustomTestStringConvertible {
       try await cluster.settleOnN1()
       try await client.waitForAnswer(from: "n1", for: .milliseconds(100))
       let takers = watch.holdings(of: Cluster.address).filter { $0.from > begin }.map(\.node)
-      #expect(zip(["n1"] + takers, takers).count { $0 != $1 } == moves)
+      let newHolders = zip(["n1"] + takers, takers).filter(!=).map(\.1)
+      withKnownIssue("the address made a detour") {
+        #expect(newHolders.count == moves, "the address moved to \(newHolders)")
+      } when: {
+        knownDetours.contains(newHolders)
+      }
     }
   }
 

@@ -18,5 +18,5 @@ struct FaultTableRestartTests {
   ]
 
   @Test("A restart moves no address", arguments: rows)
-  func row(_ row: FaultTableRow) async throws { try await row.expectMoves(nodes: 3) }
+  func row(_ row: FaultTableRow) async throws { try await row.expectMoves() }
 }

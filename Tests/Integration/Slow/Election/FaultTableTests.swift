@@ -32,13 +32,15 @@ struct FaultTableTests {
   ]
 
   @Test("Each fault moves the address the expected number of times, there and back", arguments: rows)
-  func row(_ row: FaultTableRow) async throws { try await row.expectMoves(nodes: 3) }
+  func row(_ row: FaultTableRow) async throws { try await row.expectMoves() }
 
-  /// At the end of a lease, the successor is only 30 ms ahead of the next standby, however far apart their priorities
-  /// are. A busy machine can delay it for longer, so this cluster has one standby. The scenario
-  /// `successor-stalls-as-the-lease-ends` tests the order of two standbys.
-  @Test("A fault that outlasts the lease moves the address once, and back", arguments: leaseRows)
-  func leaseRow(_ row: FaultTableRow) async throws { try await row.expectMoves(nodes: 2) }
+  /// At the end of a lease, n2 is only 30 ms ahead of n3, however far apart their priorities are. If a busy machine
+  /// delays n2, n3 takes over before it, or at the same time. Leases.md names that limit, and the scenario
+  /// `successor-stalls-as-the-lease-ends` tests the order. With two nodes, there is no exception.
+  @Test("A fault that outlasts the lease moves the address once, and back", arguments: leaseRows, [2, 3])
+  func leaseRow(_ row: FaultTableRow, nodes: Int) async throws {
+    try await row.expectMoves(nodes: nodes, knownDetours: [["n3", "n2", "n1"], ["n2", "n3", "n1"]])
+  }
 }
 
 // MARK: - The faults
