@@ -127,8 +127,9 @@ final class Reloader {
       throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
     }
     let loaded = try await source.load()
-    guard loaded.digest == digest, loaded.key.keys == driver.node.members.keys else {
-      throw ControlFailure("\(source.path) or the cluster key was changed, and has not been reloaded")
+    // `cluster` also has the signing keys and passwords that the file only refers to.
+    guard loaded.digest == digest, loaded.cluster == accepted.cluster, loaded.key.keys == accepted.key.keys else {
+      throw ControlFailure("\(source.path), a key, or a password was changed, and has not been reloaded")
     }
     return "a reload would change nothing"
   }

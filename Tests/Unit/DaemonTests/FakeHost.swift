@@ -357,7 +357,7 @@ final class Harness: Sendable {
 
   func rewriteFile(_ text: String) { Self.write(text, to: file) }
 
-  private static func write(_ text: String, to path: String) {
+  static func write(_ text: String, to path: String) {
     let descriptor = open(path, O_WRONLY | O_TRUNC)
     let bytes = Array(text.utf8)
     _ = Glibc.write(descriptor, bytes, bytes.count)

@@ -53,6 +53,24 @@ import Testing
     #expect(files.excludingCredentials(in: "/run/keys") == [files[1]])
   }
 
+  @Test("A changed signing key stops an upgrade until it is reloaded, but a line break at its end does not")
+  func changedSigningKey() async throws {
+    let key = Harness.temporaryFile(String(repeating: "a", count: 32))
+    defer { unlink(key) }
+    let harness = try Harness(Harness.clusterFile(more: "signing: {keys: {1: {file: \(key)}}}"))
+    let node = harness.runningNode
+    try await harness.becomesActive()
+
+    Harness.write(String(repeating: "a", count: 32) + "\n", to: key)
+    _ = try await node.execute(.compareFiles)
+    Harness.write(String(repeating: "b", count: 32), to: key)
+    let refusal = await #expect(throws: ControlFailure.self) { try await node.execute(.compareFiles) }
+    #expect(refusal?.error.contains("has not been reloaded") == true)
+    _ = try await node.execute(.reload)
+    _ = try await node.execute(.compareFiles)
+    await harness.end()
+  }
+
   @Test("A deleted file is a warning, and stops an upgrade, until it is restored")
   func deletion() async throws {
     let clusterKey = "/tmp/vipd-key-\(UInt64.random(in: 0 ... .max))"

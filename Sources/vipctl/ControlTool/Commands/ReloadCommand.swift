@@ -15,7 +15,7 @@ struct ReloadCommand: AsyncParsableCommand {
       configuration stays in effect.
       """)
 
-  @Flag(help: "Apply nothing. Exit with 1 if the file or the key differs from what vipd has loaded.")
+  @Flag(help: "Apply nothing. Exit with 1 if the file, a key, or a password differs from what vipd has loaded.")
   var dryRun = false
 
   @OptionGroup var daemon: DaemonOptions
