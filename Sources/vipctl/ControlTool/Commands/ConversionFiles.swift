@@ -11,6 +11,8 @@ import TextOutput
 /// and cannot do that itself.
 final class ConversionFiles: Sendable {
   private let keepalivedDirectory = "/etc/keepalived/"
+  /// Where keepalived looks for its file, if it is from a package, and if it is built from source.
+  private let ownDirectories = ["/etc/keepalived/", "/usr/local/etc/keepalived/"]
   /// A user and group ID that distributions do not assign. Unlike `nobody`, it owns no files.
   private static let unusedID: UInt32 = 65530
   /// The files that were read, and that not everyone can read. The conversion's result can quote any of them.
@@ -69,7 +71,7 @@ final class ConversionFiles: Sendable {
   ///
   /// As for includes, /etc/keepalived means the directory of the main file.
   private func localPath(of path: String, in script: ScriptInspector.Script) -> String {
-    if script.mainFile.hasPrefix(keepalivedDirectory) { return path }
+    if isOwn(script.mainFile) { return path }
     let base = directory(of: script.mainFile) ?? ""
     let name = String(path.split(separator: "/").last ?? "")
     var copies = [base + path.trimmingPrefix(keepalivedDirectory), base + name]
@@ -101,13 +103,29 @@ final class ConversionFiles: Sendable {
 
   /// The files that an `include` in `file` names.
   ///
-  /// A relative pattern starts in the directory of `file`. The files are usually copies from other hosts, so
-  /// /etc/keepalived means the directory of the main file.
+  /// A relative pattern starts in the directory of `file`. An absolute one means what it says for this host's own
+  /// configuration. For a copy from another host, only the files below the main file's directory count.
   func includes(_ pattern: String, of file: String, main: String) -> [KeepalivedSource] {
     guard pattern.hasPrefix("/") else { return files(matching: pattern, beside: file) }
+    let base = resolvedDirectory(of: main) + "/"
+    let isOwnSubdirectory = ownDirectories.contains(where: base.hasPrefix) && pattern.hasPrefix(base)
+    if isOwn(main) || isOwnSubdirectory { return files(matching: pattern) }
+
     let copies = files(matching: relativePart(of: pattern), beside: main)
-    if copies.isEmpty, main.contains(keepalivedDirectory) { return files(matching: pattern) }
+    if ownDirectories.contains(where: pattern.hasPrefix) { return copies }
+    // For any other directory, the place of its copy is a guess. The guess is wrong if it leads to the main file.
+    if copies.contains(where: { $0.file.trimmingPrefix("./") == main.trimmingPrefix("./") }) { return [] }
+    for copy in copies { Terminal.report("warning: include \(pattern): assuming that \(copy.file) is its copy") }
     return copies
+  }
+
+  /// Whether a main file is this host's own. A subdirectory may hold the copy of another host's files.
+  private func isOwn(_ main: String) -> Bool {
+    ownDirectories.map(resolvedDirectory).contains(resolvedDirectory(of: main))
+  }
+
+  private func resolvedDirectory(of file: String) -> String {
+    ScriptValidation.resolvingLinks(in: directory(of: file) ?? ".")
   }
 
   /// The part of an absolute pattern below keepalived's directory, or else its last two components.
