@@ -21,6 +21,15 @@ struct VerifyKeyTests {
     #expect(text.contains("has no effect") != text.contains("is demoted"))
   }
 
+  @Test(
+    "Only MySQL's port gets a note",
+    arguments: [("{tcp: 3306}", true), ("{tcp: 3306, failover: true}", true), ("{tcp: 5432}", false)])
+  func mysql(verify: String, hasNote: Bool) {
+    let text = checkOutput(trackers: "db: {tcp: 3306}", "track: [db], verify: \(verify)")
+    #expect(text.contains("note: MySQL and MariaDB block") == hasNote)
+    #expect(text.hasSuffix("f: good\n"))
+  }
+
   @Test("Nodes without IPv6 addresses cannot show that a dual-stack address would work on a successor")
   func dualStack() {
     let file = """

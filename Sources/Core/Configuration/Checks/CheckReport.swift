@@ -113,6 +113,9 @@ private struct ConfigurationSummary {
       lines.append("    remove `interval`, or add `connections: keep` for a web proxy,")
       lines.append("    unless your network filters source addresses, as most clouds do")
     }
+    if router.verify?.check.port == 3306 {
+      lines.append("  note: MySQL and MariaDB block a standby that keeps connecting to port 3306; remove `verify`")
+    }
     let demotionLines = demotion(in: router, cases)
     if router.trackers.isEmpty, demotionLines.isEmpty {
       lines.append("  no trackers: the addresses move only if the host dies, its link fails, or vipd stops")
