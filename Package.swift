@@ -154,7 +154,7 @@ let package = Package(
       "Sources/vipctl/Doctor",
       [
         "Configuration", "Docker", "ProblemTypes", "RouterTypes", "VRRP", "Status", "HealthChecks", "LinuxNetwork",
-        "Peers", "CLinux", subprocess, systemPackage,
+        "Peers", "HTTPClient", "CLinux", subprocess, systemPackage,
       ]
         + support),
 

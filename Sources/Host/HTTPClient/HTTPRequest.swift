@@ -42,6 +42,8 @@ public struct HTTPResponse: Sendable {
   public var containsText = false
   /// The value of the Retry-After header; nil if there is none. RFC 9110 §10.2.3
   public var retryAfter: String?
+  /// The value of the Location header; nil if there is none. RFC 9110 §10.2.2
+  public var location: String?
 }
 
 /// A response whose body is read as it arrives. The server must wait while the body is not read. The connection is
@@ -185,6 +187,7 @@ private final class ResponseReader: ChannelDuplexHandler {
     case .head(let head):
       response = HTTPResponse(status: Int(head.status.code), containsText: pending.request.text.isEmpty)
       response.retryAfter = head.headers.first(name: "Retry-After")
+      response.location = head.headers.first(name: "Location")
       overlap = []
       if pending.stream != nil { pending.response.succeed(response) }
     case .body(let bytes):

@@ -8,6 +8,11 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
+/// The IP addresses of a host name, as text; empty if the name does not resolve. Blocks until the resolver gives up.
+public func ipAddresses(ofHost name: String) -> [String] {
+  (try? HostLookup.lookUp(name))?.compactMap(\.ipAddress) ?? []
+}
+
 /// Asks the system's resolver. Each name has its own thread, and at most one.
 struct HostLookup: Resolver, Sendable {
   typealias Addresses = EventLoopFuture<[SocketAddress]>
@@ -50,7 +55,7 @@ struct HostLookup: Resolver, Sendable {
     return lookup
   }
 
-  private static func lookUp(_ host: String) throws(ConnectionFailure) -> [SocketAddress] {
+  fileprivate static func lookUp(_ host: String) throws(ConnectionFailure) -> [SocketAddress] {
     var hints = addrinfo()
     hints.ai_socktype = CInt(SOCK_STREAM.rawValue)
     var list: UnsafeMutablePointer<addrinfo>?

@@ -1,3 +1,5 @@
+import ProblemTypes
+import Status
 import TestTraits
 import Testbed
 import Testing
@@ -83,6 +85,48 @@ struct FrontPageTests {
       try await cluster.awaitStatus(on: "n1", saying: Self.tlsAdvice)
       try await cluster.stop("n2")
       for node in ["n1", "n2"] { #expect(try doctor(on: node, of: cluster).contains(Self.tlsAdvice)) }
+    }
+  }
+
+  /// The options of each tracker, and whether the doctor must warn about it.
+  private static let redirects: KeyValuePairs<String, (options: String, isReported: Bool)> = [
+    "front": ("url: 'http://127.0.0.1/'", true), "query": ("url: 'http://127.0.0.1/health?full=1'", true),
+    "fixed": ("url: 'http://127.0.0.1/fixed'", true), "mixed": ("url: 'http://127.0.0.1/', status: [200, 301]", true),
+    "expected": ("url: 'http://127.0.0.1/', status: [301, 302]", false),
+    "login": ("url: 'http://127.0.0.1/app'", false),
+    "relative": ("url: 'http://127.0.0.1/admin'", false), "failing": ("url: 'http://127.0.0.1/', status: 200", false),
+  ]
+
+  @Test("The doctor warns about a passing check that is redirected to HTTPS, before vipd starts and while it runs")
+  func redirectToHTTPS() async throws {
+    let directives = """
+      if ($uri = /app) { return 302 https://example.org/login?next=/app; }
+      if ($uri = /admin) { return 302 /login; }
+      if ($uri = /fixed) { return 301 https://example.org; }
+      return 301 https://$host$request_uri;
+      """
+    var file = ClusterFile()
+    file.priorities = nil
+    file.trackers = Self.redirects.map { "\($0.key): {http: {\($0.value.options)}}" }
+    file.routers[0].track = Self.redirects.map(\.key)
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      func expectWarnings() throws {
+        let arguments = ["--listen", "0", "--config", "/run/rehearsal/vipd.yaml"]
+        let warnings = try cluster.doctor.examine("n1", arguments).findings.filter { $0.text.contains("redirect") }
+        #expect(warnings.map(\.subject) == Self.redirects.filter(\.value.isReported).map(\.key))
+        #expect(warnings.allSatisfy { $0.severity == .warning && $0.sentence.contains("check https://127.0.0.1/") })
+      }
+      try cluster.write(file)
+      try cluster.n1.startNginx(adding: directives)
+      try await cluster.wait(until: "nginx answers") {
+        try cluster.n1.run("curl", ["http://127.0.0.1/"]).status.isSuccess
+      }
+      try expectWarnings()
+      try cluster.startAll()
+      try await cluster.wait(until: "all checks but one pass") {
+        try cluster.status("n1").trackers.filter { !$0.up }.map(\.name) == ["failing"]
+      }
+      try expectWarnings()
     }
   }
 

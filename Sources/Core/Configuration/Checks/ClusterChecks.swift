@@ -83,10 +83,9 @@ struct ClusterChecks {
           at: yaml["weight"]?.position, details: ["`vipctl drain` refuses to hand over to such a node"],
           hint: "leave 'weight' out: the number in the file is added to the priority without it")
       }
-      if let address = virtualAddress(probedBy: tracker) {
-        diagnostics.warn(
-          "'\(tracker.name)' checks the virtual address \(address), so all nodes get the holder's result, and none is better if that fails",
-          at: yaml[tracker.kind.key], hint: "ask 127.0.0.1 or ::1")
+      let probed = Self.possibleHosts(of: tracker.kind).compactMap { IPAddress($0) }
+      if let warning = cluster.virtualAddressWarning(for: tracker, probing: probed) {
+        diagnostics.warn(warning, at: yaml[tracker.kind.key], hint: "ask 127.0.0.1 or ::1")
       }
       if let node = singleNode(probedBy: tracker) {
         diagnostics.warn(
@@ -99,13 +98,6 @@ struct ClusterChecks {
           hint: "add it to the 'track' list of a virtual router")
       }
     }
-  }
-
-  /// The first address that `tracker` connects to, among those of the virtual routers that track it.
-  private func virtualAddress(probedBy tracker: ClusterConfiguration.Tracker) -> IPAddress? {
-    let probed = Self.possibleHosts(of: tracker.kind).compactMap { IPAddress($0) }
-    let routers = cluster.virtualRouters.filter { router in router.trackers.contains { $0.tracker == tracker.name } }
-    return routers.flatMap(\.addresses).map(\.ip).first(where: probed.contains)
   }
 
   /// The node to whose own address an `http` or `tcp` tracker connects; nil unless several nodes run that tracker.
@@ -228,6 +220,16 @@ struct ClusterChecks {
     diagnostics.warn(
       "at most one node has the address \(address), but every node uses this file", at: root["control"]?["listen"],
       hint: "every node has 127.0.0.1 and ::1; 0.0.0.0 and :: are all addresses of a node")
+  }
+}
+
+extension ClusterConfiguration {
+  /// The warning that a tracker connects to an address of a virtual router that tracks it; nil if `probed` has none.
+  public func virtualAddressWarning(for tracker: Tracker, probing probed: [IPAddress]) -> String? {
+    let routers = virtualRouters.filter { router in router.trackers.contains { $0.tracker == tracker.name } }
+    guard let address = routers.flatMap(\.addresses).map(\.ip).first(where: probed.contains) else { return nil }
+    return
+      "'\(tracker.name)' checks the virtual address \(address), so all nodes get the holder's result, and none is better if that fails"
   }
 }
 

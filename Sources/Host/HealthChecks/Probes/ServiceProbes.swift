@@ -31,8 +31,7 @@ struct HTTPProbe: PortProbe {
   init(_ check: ClusterConfiguration.HTTPCheck, timeout: Duration) {
     self.check = check
     self.timeout = timeout
-    let endpoint = check.socket.map(ServiceEndpoint.unix) ?? check.service.endpoint
-    request = check.request(to: endpoint)
+    request = check.request(to: check.endpoint)
     changes = check.socket.map(ChangeWatch.file) ?? .listeners(on: check.service.port)
   }
 
@@ -48,6 +47,20 @@ struct HTTPProbe: PortProbe {
 extension ClusterConfiguration.HTTPCheck {
   /// The size of the longest error response that is quoted.
   private static let maxQuotedBytes = 200
+
+  fileprivate var endpoint: ServiceEndpoint { socket.map(ServiceEndpoint.unix) ?? service.endpoint }
+
+  /// Sends the request, and tells whether it passes only as a redirect to HTTPS. False if `status` lists only redirects.
+  ///
+  /// Such a redirect names the same page or the front page. An application's redirect to its login page names another.
+  public func passesOnRedirectToHTTPS(within timeout: Duration) async -> Bool {
+    let expectsRedirect = statuses.allSatisfy { $0.lowerBound >= 300 && $0.upperBound < 400 }
+    guard !isSecure, !expectsRedirect, let response = try? await request(to: endpoint).ask(within: timeout),
+      (300..<400).contains(response.status), result(for: response).verdict == .success,
+      let page = response.location?.wholeMatch(of: #/(?i)https://[^/?]+(.*)/#)?.1
+    else { return false }
+    return [target[...], target.prefix { $0 != "?" }, "/", ""].contains(page)
+  }
 
   fileprivate func request(to endpoint: ServiceEndpoint) -> HTTPRequest {
     var request = HTTPRequest(endpoint: endpoint, target: target)

@@ -1,13 +1,15 @@
 import Configuration
 import Glibc
+import HTTPClient
 import HealthChecks
 import HostTools
+import NetworkTypes
 import ProblemTypes
 import Status
 import TextOutput
 
 /// Runs each health check of this node once, unless vipd runs. A script runs as the same user as in vipd, but without
-/// systemd's sandbox.
+/// systemd's sandbox. Also finds the checks that pass, but prove nothing about this node's service.
 struct CheckFindings {
   let context: DoctorContext
 
@@ -17,7 +19,12 @@ struct CheckFindings {
   ///   keepalived, or that it was not examined.
   func findings(after known: [Problem]) async -> [Problem] {
     if let problem = context.file.trustProblem { return hasChecksToTry ? [untrustedFileNote(because: problem)] : [] }
-    guard context.status == nil else { return [] }
+    let failures = context.status == nil ? await runChecks(after: known) : []
+    let failing = context.status?.trackers.filter { !$0.up }.map(\.name) ?? failures.compactMap(\.subject)
+    return failures + namesOfVirtualAddresses + (await redirects(except: failing))
+  }
+
+  private func runChecks(after known: [Problem]) async -> [Problem] {
     let rejected = known.filter { [.tracker, .keepalived].contains($0.kind) && $0.severity != .note }
     let skipped = known.filter { $0.kind == .notChecked }
     let excluded = (rejected + skipped).map(\.subject)
@@ -38,9 +45,41 @@ struct CheckFindings {
     return findings
   }
 
+  /// A warning for each `http` or `tcp` check whose host name resolves to its virtual address.
+  var namesOfVirtualAddresses: [Problem] {
+    let budget = ExaminationBudget()
+    return context.trackers.compactMap { tracker in
+      guard let name = tracker.kind.target?.host, IPAddress(name) == nil else { return nil }
+      let addresses = budget.run(on: [name]) { ipAddresses(ofHost: name).compactMap { IPAddress($0) } } ?? []
+      guard let why = context.configuration.virtualAddressWarning(for: tracker, probing: addresses) else { return nil }
+      let hostKey = if case .http(let check) = tracker.kind { ", with `host: \(check.host ?? name)`" } else { "" }
+      return Problem(
+        .clusterFile, .warning, tracker.name.rawValue, seen: "\(name) resolves to a virtual address", why: why,
+        advice: "check 127.0.0.1 instead\(hostKey)", fix: [])
+    }
+  }
+
+  /// A warning for each `http` check that is redirected to HTTPS. Failing checks are skipped, because they may hang.
+  private func redirects(except failing: [String]) async -> [Problem] {
+    var findings: [Problem] = []
+    for tracker in context.trackers where !failing.contains(tracker.name.rawValue) {
+      guard case .http(let check) = tracker.kind, await check.passesOnRedirectToHTTPS(within: tracker.timeout)
+      else { continue }
+      findings.append(
+        Problem(
+          .clusterFile, .warning, tracker.name.rawValue, seen: "the check passes on a redirect to HTTPS",
+          why: "it also passes while the site behind the redirect is down, so the address would not move",
+          advice: "check https://127.0.0.1\(check.target) instead, with `verify: false` beside `url`, "
+            + "and give the virtual router's `verify` your HTTPS port",
+          fix: []))
+    }
+    return findings
+  }
+
   /// Whether the doctor would run a check of a trusted file, or ask Docker about a check's container.
   private var hasChecksToTry: Bool {
     for case .docker(let check) in context.trackers.map(\.kind) where check.container != nil { return true }
+    for case .http(let check) in context.trackers.map(\.kind) where !check.isSecure { return true }
     return context.status == nil && !context.trackers.isEmpty
   }
 
