@@ -39,13 +39,15 @@ systemctl daemon-reload || :
 if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
   # A restart moves no address. The old version keeps running if the new one rejects the cluster file, or if
   # vipd or a helper cannot use the file or a key, or if there is an edit that nobody has reloaded.
-  if [ -f /etc/vipd/vipd.yaml ] && ! vipctl check >/dev/null 2>&1; then
+  # On standard input, the file is checked without this host's keys and permissions.
+  if [ -f /etc/vipd/vipd.yaml ] && ! vipctl check - </etc/vipd/vipd.yaml >/dev/null 2>&1; then
     # The errors quote the file, which may contain secrets, so they stay out of the package manager's log.
     echo "vipd: the old version is still running, because the new one rejects /etc/vipd/vipd.yaml (vipctl check shows why)" >&2
     echo "vipd: correct the file now, because a restarted helper or a reboot would fail (then vipctl check && systemctl restart vipd)" >&2
-  elif vipctl check --helpers >/dev/null && vipctl reload --dry-run >/dev/null; then
+  elif vipctl reload --dry-run >/dev/null && report=$(vipctl check); then
     systemctl restart vipd.service || :
   else
+    printf '%%s\n' "${report:-}" | sed -n '/^[^ ]*: error: /,/^$/p' >&2
     echo "vipd: the old version is still running (restore any missing or unreadable file, follow vipctl doctor, then systemctl restart vipd)" >&2
   fi
 fi

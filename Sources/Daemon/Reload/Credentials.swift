@@ -80,18 +80,17 @@ enum Credentials {
 
   private static func key(_ id: Int, from source: SigningEntry.Source) throws(LoadFailure) -> [UInt8] {
     let subject = "signing: key \(id)"
-    var text: [UInt8]
+    let text: [UInt8]
     switch source {
     case .text(let given): return given
     case .credential(let name): text = try credential(name, subject)
     case .file(let path):
       text = try read(path, subject, fix: "it must be readable by the user vipd, preferably in /etc/vipd")
     }
-    while let last = text.last, "\r\n".utf8.contains(last) { text.removeLast() }
-    guard Signing.Key(id: 1, text: text) != nil else {
+    guard let key = SigningEntry.key(inFile: text) else {
       throw LoadFailure("\(subject): \(SigningEntry.keyRule) (\(SigningEntry.keyCommand))")
     }
-    return text
+    return key
   }
 
   private static func credential(_ name: String, _ subject: String) throws(LoadFailure) -> [UInt8] {

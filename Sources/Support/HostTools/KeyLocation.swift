@@ -1,3 +1,4 @@
+import Glibc
 import TextOutput
 
 /// Where the cluster key is on a host, and how an admin gets one there. vipd and vipctl must agree on that.
@@ -9,6 +10,12 @@ public enum KeyLocation {
   public static var paths: [String] {
     guard let directory = Terminal.variable("CREDENTIALS_DIRECTORY") else { return [standardPath] }
     return ["\(directory)/vipd-key", standardPath]
+  }
+
+  /// The path that counts; nil if there is no key. A dangling symbolic link is a mistake, and so counts too.
+  public static var existingPath: String? {
+    var link = stat()
+    return paths.first { lstat($0, &link) == 0 }
   }
 
   /// Whether this program runs in vipd's image, which sets CREDENTIALS_DIRECTORY to the directory of Docker's secrets.

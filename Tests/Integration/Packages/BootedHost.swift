@@ -120,6 +120,13 @@ struct BootedHost: Sendable {
     try must("sh", "-c", "chown vipd /etc/vipd/key && chmod 600 /etc/vipd/key")
   }
 
+  /// Runs shell commands in /etc/vipd, and then installs the package again, as an upgrade does.
+  func upgrade(after change: String) throws -> (hasRestarted: Bool, output: String) {
+    let pid = try unit("MainPID")
+    let output = try must("sh", "-c", "cd /etc/vipd && \(change) && dpkg --install /packages/*.deb")
+    return (try unit("MainPID") != pid, output)
+  }
+
   /// Starts stand-ins for Traefik and dockerd, with which the README's health checks pass. The host must share `stub`.
   func startSwarmStandIns() async throws {
     for port: UInt16 in [80, 443] { try await node.startHTTPService(port: port) }

@@ -68,32 +68,27 @@ struct BootedHostsTests {
 
   @Test("An upgrade does not restart vipd while a helper could not use the cluster file")
   func fileOwner() async throws {
-    try await withInstalledHosts(count: 1) { _, hosts, package in
+    try await withInstalledHosts(count: 1) { _, hosts, _ in
       let host = hosts[0]
-      func upgrade(after change: String) throws -> (hasRestarted: Bool, output: String) {
-        let pid = try host.unit("MainPID")
-        let output = try host.must("sh", "-c", "cd /etc/vipd && \(change) && dpkg --install \(package)")
-        return (try host.unit("MainPID") != pid, output)
-      }
       let repair = "chown root:vipd /etc/vipd/vipd.yaml && chmod 640 /etc/vipd/vipd.yaml"
       try host.must("chmod", "600", "/etc/vipd/vipd.yaml")
       #expect(try host.run("vipctl", "reload").output.contains(repair))
 
-      let unreadable = try upgrade(after: "chown vipd vipd.yaml")
+      let unreadable = try host.upgrade(after: "chown vipd vipd.yaml")
       #expect(!unreadable.hasRestarted && unreadable.output.contains(repair), "\(unreadable)")
       #expect(try host.run("vipctl", "doctor", "--listen", "0", "--json").output.contains("vipd-checks cannot read it"))
       // Without a job for the root helper, the owner does not matter.
-      #expect(try upgrade(after: "chown vipd:vipd vipd.yaml && chmod 640 vipd.yaml").hasRestarted)
+      #expect(try host.upgrade(after: "chown vipd:vipd vipd.yaml && chmod 640 vipd.yaml").hasRestarted)
 
       try host.must("sh", "-c", repair)
       try addRootCheck(on: host)
-      let untrusted = try upgrade(after: "chown -R vipd:vipd .")
+      let untrusted = try host.upgrade(after: "chown -R vipd:vipd .")
       #expect(!untrusted.hasRestarted && untrusted.output.contains("vipd-root would refuse it"), "\(untrusted)")
       #expect(
         untrusted.output.contains("`chown root:vipd /etc/vipd && chmod 750 /etc/vipd`, and `\(repair)`"), "\(untrusted)"
       )
       #expect(
-        try upgrade(after: "chmod 700 /etc/vipd && chown root:vipd /etc/vipd && chmod 750 /etc/vipd && \(repair)")
+        try host.upgrade(after: "chmod 700 /etc/vipd && chown root:vipd /etc/vipd && chmod 750 /etc/vipd && \(repair)")
           .hasRestarted)
     }
   }

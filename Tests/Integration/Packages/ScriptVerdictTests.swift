@@ -209,7 +209,7 @@ extension BootedHost {
     try write(file, to: "/etc/vipd/vipd.yaml")
   }
 
-  fileprivate func findings() throws -> [Problem] {
+  func findings() throws -> [Problem] {
     try JSON.decode([Problem].self, from: run("vipctl", "doctor", "--listen", "0", "--json").output.utf8)
   }
 }

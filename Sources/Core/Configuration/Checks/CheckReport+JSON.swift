@@ -6,7 +6,7 @@ extension CheckReport {
   /// One JSON object, with a newline at its end.
   public func json() -> String {
     let report: JSONObject = [
-      "file": outcome.fileName, "ok": outcome.configuration != nil, "errors": errorCount, "warnings": warningCount,
+      "file": outcome.fileName, "ok": errorCount == 0, "errors": errorCount, "warnings": warningCount,
       "diagnostics": outcome.diagnostics.map(object(for:)), "cluster": outcome.configuration.map(object(for:)),
     ]
     guard let document = try? JSON.document(report) else { preconditionFailure("a report is valid JSON") }

@@ -34,7 +34,7 @@ public struct CheckReport: Sendable {
     if warningCount > 0 { parts.append(counted(warningCount, "warning")) }
     let counts = parts.joined(separator: ", ")
     let file = printable(outcome.fileName)
-    if outcome.configuration == nil { return style("\(file): rejected, \(counts)", .bad) }
+    if errorCount > 0 { return style("\(file): rejected, \(counts)", .bad) }
     if warningCount > 0 { return style("\(file): good, \(counts)", .warning) }
     return style("\(file): good", .good)
   }

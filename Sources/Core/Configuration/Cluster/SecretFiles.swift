@@ -15,9 +15,14 @@ extension ClusterConfiguration {
 
   /// The paths of the tokens, the signing keys, and the passwords.
   public func secretFiles(credentials: String) -> [String] {
-    var paths = tokenFiles(credentials: credentials) + (signing?.files ?? [])
-    for case (_, .credential(let name)) in signing?.sources ?? [:] { paths.append("\(credentials)/\(name)") }
-    for case .credential(let name)? in virtualRouters.map(\.password) { paths.append("\(credentials)/\(name)") }
-    return paths
+    tokenFiles(credentials: credentials) + (signing?.files ?? []) + credentialNames.map { "\(credentials)/\($0)" }
+  }
+
+  /// The credentials that vipd needs to start: those for signing keys and passwords.
+  public var credentialNames: [String] {
+    var names: Set<String> = []
+    for case (_, .credential(let name)) in signing?.sources ?? [:] { names.insert(name) }
+    for case .credential(let name)? in virtualRouters.map(\.password) { names.insert(name) }
+    return names.sorted()
   }
 }

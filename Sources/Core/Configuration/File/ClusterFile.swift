@@ -1,6 +1,7 @@
 // Reads a cluster file: its text becomes a `ClusterConfiguration`, or the errors that prevent it.
 
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 
 /// Reads cluster files.
@@ -21,10 +22,10 @@ public enum ClusterFile {
   public struct Outcome: Sendable {
     /// The path that the caller gave.
     public let fileName: String
-    /// The configuration; nil if `diagnostics` has an error.
+    /// The configuration; nil if the file's text has an error.
     public let configuration: ClusterConfiguration?
     /// All errors and warnings, in the file's order.
-    public let diagnostics: [Diagnostic]
+    public private(set) var diagnostics: [Diagnostic]
     /// A hash of the file's bytes, in 16 hexadecimal digits, to compare the files of the nodes. It does not protect
     /// against deliberate collisions.
     public let digest: String
@@ -38,6 +39,17 @@ public enum ClusterFile {
     public func get() throws(InvalidClusterFile) -> ClusterConfiguration {
       guard let configuration else { throw InvalidClusterFile(diagnostics: diagnostics) }
       return configuration
+    }
+
+    /// Appends an error or a warning about the host on which the file is installed.
+    public mutating func add(_ finding: Problem) {
+      let subject = finding.subject == fileName ? nil : finding.subject
+      let message = [subject, finding.text].compactMap(\.self).joined(separator: ": ")
+      diagnostics.append(
+        Diagnostic(
+          severity: finding.severity == .error ? .error : .warning, file: printable(fileName), position: .wholeFile,
+          message: printable(message), details: [finding.consequence].compactMap(\.self),
+          hint: finding.fix.advice.map(printable)))
     }
   }
 

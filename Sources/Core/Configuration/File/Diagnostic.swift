@@ -38,6 +38,8 @@ public struct SourcePosition: Sendable, Hashable, Comparable {
   public var column: Int
 
   public static let start = SourcePosition(line: 1, column: 1)
+  /// For a finding that no single line causes.
+  static let wholeFile = SourcePosition(line: 0, column: 0)
 
   public static func < (lhs: Self, rhs: Self) -> Bool { (lhs.line, lhs.column) < (rhs.line, rhs.column) }
 }
@@ -54,9 +56,9 @@ extension Diagnostic: CustomStringConvertible {
   /// newline at the end.
   public func rendered(_ style: TextStyle = .plain) -> String {
     let severityStyle: Tone = severity == .error ? .bad : .warning
+    let place = position == .wholeFile ? "\(file):" : "\(file):\(line):\(column):"
     let heading =
-      style("\(file):\(line):\(column):", .bold) + " " + style("\(severity.rawValue):", severityStyle) + " "
-      + style(message, .bold)
+      style(place, .bold) + " " + style("\(severity.rawValue):", severityStyle) + " " + style(message, .bold)
     let number = String(line)
     let gutter = String(repeating: " ", count: number.count)
     let excerpt = Excerpt(of: sourceLine, around: column)

@@ -88,8 +88,7 @@ func interpreterLine(of path: String) -> [String] {
 /// A message if `ProtectHome` or `PrivateTmp` of vipd-checks@.service hides `path` from scripts. Nil if the path is
 /// visible, or that unit is not installed.
 func sandboxProblem(_ path: String) -> String? {
-  let hiddenDirectories = ["/home", "/root", "/run/user"] + ScriptCommand.temporaryDirectories
-  guard let hidden = hiddenDirectories.first(where: { path.hasPrefix($0 + "/") }) else { return nil }
+  guard let hidden = sandboxedDirectory(containing: path) else { return nil }
   let isUnitInstalled = ["/usr/lib", "/lib", "/etc"].contains { prefix in
     access("\(prefix)/systemd/system/vipd-checks@.service", F_OK) == 0
   }
@@ -99,6 +98,12 @@ func sandboxProblem(_ path: String) -> String? {
   let remedy =
     isTemporary ? "keep scripts in /usr/local/bin, and flag files in /run" : "move it to /usr/local, or name a `user`"
   return "\(path.hidingArguments): scripts of vipd-checks cannot see \(hidden) (\(remedy))"
+}
+
+/// The directory around `path` that `ProtectHome` or `PrivateTmp` hides from a unit; nil if there is none.
+public func sandboxedDirectory(containing path: String) -> String? {
+  let directories = ["/home", "/root", "/run/user"] + ScriptCommand.temporaryDirectories
+  return directories.first { path.hasPrefix($0 + "/") }
 }
 
 /// Whether the calling thread lacks the permission to execute the file.

@@ -54,7 +54,7 @@ struct DaemonFindings: Sendable {
     case .severalHolders: finding.kind == .splitBrain
     case _ where isOnOtherNode(problem): false
     case .nodeAddress: finding.kind == .interface && finding.subject == problem.address
-    case .unreadableFile: finding.kind == .clusterFile && finding.subject == problem.subject
+    case .unreadableFile: [.clusterFile, .noKey].contains(finding.kind) && finding.subject == problem.subject
     case .firewall, .notReloaded: finding.kind == problem.kind
     case _ where problem.subject == nil: finding.kind == problem.kind
     default: finding.kind == problem.kind && finding.subject == problem.subject

@@ -61,11 +61,12 @@ public struct Doctor: Sendable {
     var findings = HostFindings.interfaces(of: context)
     findings += BondFindings(context: context).findings
     findings += ScriptFindings(context: context).findings
-    findings += SecretFindings(context: context).findings
+    let unit = await ServiceUnit()
+    findings += SecretFindings(context: context, unit: unit).findings
     let isFileInQuestion = findings.contains { $0.subject == context.file.path }
-    if context.file.path == ClusterFile.standardPath, !isFileInQuestion {
+    if context.file.path == ClusterFile.standardPath, unit.startsAsVipd, !isFileInQuestion {
       let helpers = HelperAccess(context.configuration, on: [context.node])
-      if let problem = await helpers.unreadableFile() { findings.append(problem) }
+      if let problem = helpers.unreadableFile { findings.append(problem) }
     }
     if let keepalived = await HostFindings.keepalived(beside: context) { findings.append(keepalived) }
     return findings

@@ -66,6 +66,11 @@ public struct DoctorContext: Sendable {
     }
   }
 
+  /// The interfaces that the file names for this node's virtual routers and their addresses.
+  var namedInterfaces: Set<String> {
+    Set(routers.flatMap { [$0.interface] + $0.addresses.map(\.interface) }.compactMap(\.self))
+  }
+
   /// The interfaces for advertisements: those that the file names, or that have the node's addresses.
   var vrrpInterfaces: [HostInterface] {
     let named = Set(routers.compactMap(\.interface))

@@ -10,13 +10,7 @@ import TextOutput
 enum HostFindings {
   /// Problems with the interfaces that the file or the node's addresses refer to.
   static func interfaces(of context: DoctorContext) -> [Problem] {
-    let named = Set(context.routers.flatMap { [$0.interface] + $0.addresses.map(\.interface) }.compactMap(\.self))
-    let missing = named.subtracting(context.interfaces.map(\.name)).sorted().map { name in
-      Problem(
-        .interface, .error, name, seen: "this host does not have this interface",
-        why: "the virtual routers on it do not participate", fix: ["ip -brief link"])
-    }
-    let used = Set(context.vrrpInterfaces + context.interfaces.filter { named.contains($0.name) })
+    let used = Set(context.vrrpInterfaces + context.interfaces.filter { context.namedInterfaces.contains($0.name) })
     let lost = context.node.addresses.filter { address in !context.interfaces.contains { $0.holds(address) } }
       .map { address in
         Problem(
@@ -25,7 +19,15 @@ enum HostFindings {
           advice: "correct `nodes` in the cluster file, or give the host this address", fix: ["ip -brief address"])
       }
     let withoutLink = used.sorted { $0.index < $1.index }.compactMap(linkProblem)
-    return missing + lost + withoutLink + misplacedAddresses(in: context)
+    return missingInterfaces(of: context, severity: .error) + lost + withoutLink + misplacedAddresses(in: context)
+  }
+
+  static func missingInterfaces(of context: DoctorContext, severity: Problem.Severity) -> [Problem] {
+    context.namedInterfaces.subtracting(context.interfaces.map(\.name)).sorted().map { name in
+      Problem(
+        .interface, severity, name, seen: "this host does not have this interface",
+        why: "the virtual routers on it do not participate", advice: "correct `interface`", fix: ["ip -brief link"])
+    }
   }
 
   private static func misplacedAddresses(in context: DoctorContext) -> [Problem] {

@@ -1,55 +1,31 @@
 import Configuration
-import Glibc
 import HostTools
-import Peers
 import ProblemTypes
 import TextOutput
 
-/// Whether vipd can read the cluster file and the cluster key, and whether check scripts can read a secret.
+/// Whether vipd can read the cluster file and the keys, and whether check scripts can read a secret.
 struct SecretFindings {
   let context: DoctorContext
+  let unit: ServiceUnit
 
-  var findings: [Problem] { [unreadableFile, keyBeforeStart, damagedKey].compactMap(\.self) + exposedSecrets }
-
-  private var keyPath: String? { KeyLocation.paths.first { access($0, F_OK) == 0 } }
-
-  private var unreadableFile: Problem? {
-    let path = context.file.path
-    guard access(path, F_OK) == 0, canRead(path, as: "vipd") == false else { return nil }
-    let isInUse = [ClusterFile.standardPath, context.status?.configuration?.file].contains(path)
-    return Problem(
-      .clusterFile, isInUse ? .error : .warning, path, seen: "the user vipd cannot read it",
-      why: "vipd's unit would not start with this file, and a reload would fail",
-      advice: "\(ClusterFile.repair(path)), in a directory that the group vipd may enter", fix: [])
+  var findings: [Problem] {
+    var configuration = context.configuration
+    // Another user's file could name /etc/shadow, and the advice would be to give that to vipd.
+    if context.file.trustProblem != nil { configuration.signing = nil }
+    let start = StartFindings(configuration: configuration, unit: unit)
+    var unreadableFile = start.unreadableFile(at: context.file.path)
+    let isInUse = [ClusterFile.standardPath, context.status?.configuration?.file].contains(context.file.path)
+    if !isInUse { unreadableFile?.severity = .warning }
+    return [unreadableFile, missingKey].compactMap(\.self) + start.keys + exposedSecrets
   }
 
-  private var damagedKey: Problem? {
-    guard let path = keyPath, let bytes = SmallFile.head(path) else { return nil }
-    do throws(ClusterKeys.InvalidText) {
-      _ = try ClusterKeys(text: String(decoding: bytes, as: UTF8.self))
-      return nil
-    } catch {
-      return Problem(
-        .noKey, .error, path, seen: error.description, why: "vipd can neither reload nor start with this key file",
-        advice: "copy it from another node", fix: [])
-    }
-  }
-
-  /// A missing or unreadable key, while vipd does not run. A running vipd knows better, because it may have the key as
-  /// a credential.
-  private var keyBeforeStart: Problem? {
-    guard context.status == nil, context.configuration.needsKey else { return nil }
-    guard let path = keyPath else {
-      return Problem(
-        .noKey, .warning, KeyLocation.standardPath,
-        seen: "there is no cluster key, unless vipd gets it as a credential",
-        why: "vipd would use plain VRRP, and could not see the other nodes' health", advice: KeyLocation.advice, fix: []
-      )
-    }
-    guard canRead(path, as: "vipd") == false else { return nil }
+  /// A warning while vipd does not run. A running vipd knows better whether it has a key.
+  private var missingKey: Problem? {
+    let mayHaveKey = KeyLocation.existingPath != nil || unit.mayProvide(credential: "vipd-key")
+    guard context.status == nil, context.configuration.needsKey, !mayHaveKey else { return nil }
     return Problem(
-      .noKey, .error, path, seen: "the user vipd cannot read the cluster key", why: "vipd's unit would not start",
-      advice: KeyLocation.repair(path), fix: [])
+      .noKey, .warning, KeyLocation.standardPath, seen: "there is no cluster key, unless vipd gets it as a credential",
+      why: "vipd would use plain VRRP, and could not see the other nodes' health", advice: KeyLocation.advice, fix: [])
   }
 
   private var exposedSecrets: [Problem] {

@@ -11,49 +11,46 @@ import TextOutput
 ///
 /// Each helper has its own user, and reads the file itself. A running one remembers the file, so a wrong owner goes
 /// unnoticed until the next upgrade stops all checks and alerts.
-public struct HelperAccess {
+struct HelperAccess {
+  /// The commands that let vipd and all helpers use the file.
+  static let repair =
+    "`chown root:vipd /etc/vipd && chmod 750 /etc/vipd`, and \(ClusterFile.repair(ClusterFile.standardPath))"
+
   private let path = ClusterFile.standardPath
   private let helpers: Set<HelperKind>
 
   /// - Parameter nodes: the nodes that this host may be.
-  public init(_ configuration: ClusterConfiguration, on nodes: [ClusterConfiguration.NodeEntry]) {
+  init(_ configuration: ClusterConfiguration, on nodes: [ClusterConfiguration.NodeEntry]) {
     helpers = Set(nodes.flatMap { configuration.helpers(on: $0.name) })
   }
 
-  /// An error if the packaged units are in use, and a helper that has a job cannot read the file.
-  public func unreadableFile() async -> Problem? {
+  /// An error if a helper that has a job cannot read the file. Does not apply if vipd starts as root: its helpers then
+  /// read the file before they drop their privileges.
+  var unreadableFile: Problem? {
     let unprivileged = helpers.subtracting([.root]).map(\.name)
     let users = unprivileged.filter { user in canRead(path, as: user) == false }.sorted()
-    guard !users.isEmpty, await usesPackagedUnits() else { return nil }
-    return problem("\(users.inWords) cannot read it")
+    return users.isEmpty ? nil : problem("\(users.inWords) cannot read it")
   }
 
   /// An error if the root helper has a job, and would not obey the file.
-  public var untrustedFile: Problem? {
+  var untrustedFile: Problem? {
     guard helpers.contains(.root), let cause = FileTrust().problem(with: path) else { return nil }
     return problem("vipd-root would refuse it: \(cause)")
-  }
-
-  /// Otherwise, vipd starts as root, and its helpers read the file before they drop their privileges.
-  private func usesPackagedUnits() async -> Bool {
-    let result = await Programs.run("systemctl", ["show", "vipd.service", "--property=User"])
-    return result?.output.value(of: "User") == "vipd"
   }
 
   private func problem(_ seen: String) -> Problem {
     Problem(
       .clusterFile, .error, path, seen: seen,
-      why: "after the next restart or upgrade, health checks, hooks, and alerts would fail",
-      advice: "`chown root:vipd /etc/vipd && chmod 750 /etc/vipd`, and \(ClusterFile.repair(path))",
+      why: "after the next restart or upgrade, health checks, hooks, and alerts would fail", advice: Self.repair,
       fix: [])
   }
 }
 
 /// Whether the user can read the file. Nil if there is no such user, or if the doctor is not root. All of vipd's
 /// processes are in the group vipd.
-func canRead(_ path: String, as user: String) -> Bool? {
+func canRead(_ path: String, as user: String, adding groups: [gid_t] = []) -> Bool? {
   guard let account = Account(named: user)?.inHelper else { return nil }
-  return canRead(path, user: account.id, group: account.group, groups: account.groups)
+  return canRead(path, user: account.id, group: account.group, groups: account.groups + groups)
 }
 
 /// Whether a process with these IDs can read the file. Nil if this process is not root.

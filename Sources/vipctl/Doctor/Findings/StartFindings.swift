@@ -1,0 +1,117 @@
+import Configuration
+import Glibc
+import HostTools
+import Peers
+import ProblemTypes
+import TextOutput
+
+/// What would make the next start of vipd fail. `vipctl check` and the doctor both ask here.
+public struct StartFindings {
+  private static let directoryAdvice = ", in a directory that the group vipd may enter"
+
+  let configuration: ClusterConfiguration
+  let unit: ServiceUnit
+
+  /// What `vipctl check` reports for the installed file: errors if a restart would fail, and warnings if this node
+  /// would not do its work.
+  public static func all(for configuration: ClusterConfiguration, on interfaces: [HostInterface]) async -> [Problem] {
+    let start = StartFindings(configuration: configuration, unit: await ServiceUnit())
+    let named = configuration.nodes.first { $0.name.rawValue == start.unit.argument(of: "--node", "-n") }
+    do {
+      let node = try named ?? configuration.node(holding: Set(interfaces.flatMap(\.addresses).map(\.ip)))
+      let file = DoctorContext.File(path: ClusterFile.standardPath, digest: "")
+      let context = DoctorContext(configuration: configuration, file: file, node: node, interfaces: interfaces)
+      let missing = HostFindings.missingInterfaces(of: context, severity: .warning)
+      return start.errors(on: [node]) + missing + CheckFindings(context: context).namesOfVirtualAddresses
+    } catch {
+      return start.errors(on: configuration.nodes) + [Problem(.clusterFile, "\(error)")]
+    }
+  }
+
+  private func errors(on nodes: [ClusterConfiguration.NodeEntry]) -> [Problem] {
+    let path = ClusterFile.standardPath
+    let helpers = HelperAccess(configuration, on: nodes)
+    let unreadable = unit.startsAsVipd ? hidden(path) ?? unreadableFile(at: path) ?? helpers.unreadableFile : nil
+    return [unreadable ?? helpers.untrustedFile].compactMap(\.self) + keys
+  }
+
+  /// An error if the user vipd cannot read a cluster file. A vipd that starts as root needs that only for a reload.
+  func unreadableFile(at path: String) -> Problem? {
+    let repair =
+      path == ClusterFile.standardPath ? HelperAccess.repair : ClusterFile.repair(path) + Self.directoryAdvice
+    var problem = denied(path, .clusterFile, repair: repair)
+    if !unit.startsAsVipd { problem?.consequence = "a reload would fail" }
+    return problem
+  }
+
+  /// An error for each key or credential that is missing, damaged, or out of reach. The cluster key is optional.
+  var keys: [Problem] {
+    let signingPaths = Set(configuration.signing?.files ?? []).sorted()
+    let signingKeys = signingPaths.map { path in examineKey(at: path, flaw: flaw(inSigningKey:)) }
+    return ([clusterKey] + signingKeys + configuration.credentialNames.map(examineCredential)).compactMap(\.self)
+  }
+
+  private var clusterKey: Problem? {
+    let isCredential = unit.mayProvide(credential: "vipd-key")
+    guard let path = isCredential ? unit.source(ofCredential: "vipd-key") : KeyLocation.existingPath else { return nil }
+    return examineKey(at: path, .noKey, isCredential: isCredential, flaw: flaw(inClusterKey:))
+  }
+
+  private func examineCredential(_ name: String) -> Problem? {
+    if let path = unit.source(ofCredential: name) {
+      let isSigningKey = configuration.signing?.sources.values.contains(.credential(name)) == true
+      return examineKey(at: path, isCredential: true) { bytes in isSigningKey ? flaw(inSigningKey: bytes) : nil }
+    }
+    guard unit.startsAsVipd, !unit.mayProvide(credential: name) else { return nil }
+    return failure(
+      .clusterFile, name, seen: "vipd's unit lacks this credential", advice: "add LoadCredential=\(name):PATH")
+  }
+
+  /// - Parameter flaw: says what is wrong with the file's content, or returns nil.
+  private func examineKey(
+    at path: String, _ kind: Problem.Kind = .clusterFile, isCredential: Bool = false, flaw: ([UInt8]) -> String?
+  ) -> Problem? {
+    guard !unit.mayProvide(file: path) else { return nil }
+    let restore =
+      "replace it with a copy from another node" + (isCredential ? "" : ", and run \(KeyLocation.repair(path))")
+    guard let bytes = SmallFile.head(path) else {
+      let code = errno
+      // vipd may have a permission that the caller lacks. A credential may also come from a socket.
+      let mayBeSocket = isCredential && code == EINVAL
+      if code == EACCES || mayBeSocket { return nil }
+      return failure(kind, path, seen: "cannot read the key: \(systemError(code))", advice: restore)
+    }
+    if let flaw = flaw(bytes) { return failure(kind, path, seen: flaw, advice: restore) }
+    guard unit.startsAsVipd, !isCredential else { return nil }
+    return hidden(path) ?? denied(path, kind, repair: KeyLocation.repair(path) + Self.directoryAdvice)
+  }
+
+  private func flaw(inClusterKey bytes: [UInt8]) -> String? {
+    do {
+      _ = try ClusterKeys(text: String(decoding: bytes, as: UTF8.self))
+      return nil
+    } catch {
+      return error.description
+    }
+  }
+
+  private func flaw(inSigningKey bytes: [UInt8]) -> String? {
+    SigningEntry.key(inFile: bytes) == nil ? SigningEntry.keyRule : nil
+  }
+
+  private func hidden(_ path: String) -> Problem? {
+    guard !unit.mayProvide(file: path), let directory = unit.directory(hiding: path) else { return nil }
+    return failure(
+      .clusterFile, path, seen: "vipd's unit cannot see \(directory)", advice: "keep the file itself in /etc/vipd")
+  }
+
+  private func denied(_ path: String, _ kind: Problem.Kind, repair: String) -> Problem? {
+    guard access(path, F_OK) == 0, !unit.mayProvide(file: path) else { return nil }
+    guard canRead(path, as: "vipd", adding: unit.groups) == false else { return nil }
+    return failure(kind, path, seen: "the user vipd cannot read it", advice: repair)
+  }
+
+  private func failure(_ kind: Problem.Kind, _ subject: String, seen: String, advice: String) -> Problem {
+    Problem(kind, .error, subject, seen: seen, why: "vipd would not start", advice: advice, fix: [])
+  }
+}

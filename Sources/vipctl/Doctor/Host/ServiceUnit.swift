@@ -1,0 +1,75 @@
+import Configuration
+import HealthChecks
+import HostTools
+
+/// vipd's systemd unit with its drop-ins, which decide what the next vipd can read. systemd.exec(5)
+struct ServiceUnit {
+  /// Empty on a host without the unit, where vipd starts as root.
+  private let settings: [(key: Substring, value: String)]
+
+  /// Reads the unit's files, because `systemctl show` does not print credentials.
+  init() async {
+    let result = await Programs.run("systemctl", ["cat", "vipd.service"])
+    let lines = (result?.output ?? "").replacing("\\\n", with: " ").split(separator: "\n")
+    settings = lines.compactMap { $0.wholeMatch(of: #/\s*(\w+)\s*=\s*(.*?)\s*/#) }.map { ($0.1, String($0.2)) }
+  }
+
+  /// Whether vipd starts as the user vipd, and cannot override the permissions of files.
+  var startsAsVipd: Bool {
+    let isPrivileged = runsAsRoot("ExecStart") || values(of: "AmbientCapabilities").joined().contains("CAP_DAC_")
+    return values(of: "User").last == "vipd" && !isPrivileged
+  }
+
+  /// The groups that the unit gives to vipd.
+  var groups: [UInt32] { words(of: "Group", "SupplementaryGroups").compactMap { groupNumber($0) ?? UInt32($0) } }
+
+  /// The argument of one of vipd's options; nil if the unit does not pass the option.
+  func argument(of names: String...) -> String? {
+    words(of: "ExecStart").drop { !names.contains($0) }.dropFirst().first
+  }
+
+  /// Whether a drop-in may create, replace, or bypass a file at the start. The file on disk then proves nothing.
+  func mayProvide(file path: String) -> Bool {
+    // Only a command that runs as root can write to /etc.
+    let mayWrite = path.hasPrefix("/etc/") ? runsAsRoot("ExecStartPre") : !values(of: "ExecStartPre").isEmpty
+    let mounts = words(of: "BindPaths", "BindReadOnlyPaths").flatMap { $0.trimmingPrefix("-").split(separator: ":") }
+    // With another cluster file, vipd may need none of the keys that the usual one names.
+    let clusterFile = argument(of: "--config", "-c") ?? ClusterFile.standardPath
+    let mayBeUnused =
+      clusterFile != ClusterFile.standardPath && ![clusterFile, KeyLocation.standardPath].contains(path)
+    return mayWrite || mounts.contains(where: path.hasPrefix) || mayBeUnused
+  }
+
+  /// Whether vipd may get this credential. A directory or a pattern provides the names that begin like it.
+  func mayProvide(credential name: String) -> Bool {
+    let keys = ["LoadCredential", "LoadCredentialEncrypted", "SetCredential", "SetCredentialEncrypted"]
+    let entries = keys.flatMap(values) + values(of: "ImportCredential")
+    let hasOwnDirectory = values(of: "Environment").joined().contains("CREDENTIALS_DIRECTORY")
+    return hasOwnDirectory || entries.contains { entry in name.hasPrefix(entry.prefix { !":*".contains($0) }) }
+  }
+
+  /// The file from which systemd, as root, loads this credential; nil if that is not known.
+  func source(ofCredential name: String) -> String? {
+    if values(of: "SetCredential").contains(where: { $0.hasPrefix("\(name):") }) { return nil }
+    let entry = values(of: "LoadCredential").last { $0.hasPrefix("\(name):/") && !$0.contains("%") }
+    return entry.map { String($0.trimmingPrefix("\(name):")) }
+  }
+
+  /// The directory around a file, such as /home, that the unit's sandbox hides; nil if vipd can see the file.
+  func directory(hiding path: String) -> String? {
+    guard values(of: "ProtectHome").last == "yes", values(of: "PrivateTmp").last == "yes" else { return nil }
+    return sandboxedDirectory(containing: ScriptValidation.resolvingLinks(in: path))
+  }
+
+  private func runsAsRoot(_ key: String) -> Bool { values(of: key).contains { $0.starts(with: #/[-@:]*[+!]/#) } }
+
+  private func words(of keys: String...) -> [String] {
+    keys.flatMap(values).joined(separator: " ").split { " =\"'".contains($0) }.map(String.init)
+  }
+
+  /// The values of a key, in their order. An empty one discards those before it.
+  private func values(of key: String) -> [String] {
+    let all = settings.filter { $0.key == key }.map(\.value)
+    return Array(all.split(separator: "", omittingEmptySubsequences: false).last ?? [])
+  }
+}
