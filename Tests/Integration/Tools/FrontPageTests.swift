@@ -27,9 +27,7 @@ struct FrontPageTests {
       """
     try await Cluster.with(text: "", on: .lan(nodes: 2), services: false, daemons: false) { cluster in
       for node in cluster.testbed.nodes {
-        try node.perform(
-          "openssl req -x509 -newkey ed25519 -nodes -subj /CN=example.org -keyout /run/private-key -out /run/certificate"
-        )
+        try node.makeCertificate()
         try node.startNginx(adding: directives)
       }
       try cluster.command(

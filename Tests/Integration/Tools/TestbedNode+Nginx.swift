@@ -1,6 +1,12 @@
 import Testbed
 
 extension TestbedNode {
+  /// Writes a self-signed /run/certificate for example.org, and its /run/private-key.
+  func makeCertificate() throws {
+    try perform(
+      "openssl req -x509 -newkey ed25519 -nodes -subj /CN=example.org -keyout /run/private-key -out /run/certificate")
+  }
+
   /// Starts an nginx that answers with the node's name on port 80.
   ///
   /// - Parameter directives: more for its `server` block.
