@@ -41,7 +41,7 @@ public struct Fitness: Sendable, Hashable {
   /// Whether the node takes part in the election. Priority 0 means that it must not hold the addresses. RFC 9568 §5.2.4
   @inlinable public var participates: Bool { priority > 0 }
 
-  /// Whether the node has the lowest priority, as after a drain, and so holds the addresses only if no other node can.
+  /// Whether the node has the lowest priority, as after a drain, and so holds the addresses only if no other node does.
   @inlinable public var isLastResort: Bool { priority == 1 }
 
   /// The fitness of a node that does not participate. Every node that does is better.

@@ -136,7 +136,8 @@ struct DrainCommands {
   private func confirmation(of request: DrainRequest, handedOver: [VirtualRouterConfiguration]) -> String {
     let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume` or its next boot"
     let handover = handedOver.isEmpty ? "it held no address" : "\(handedOver.names) handed over"
-    let effect = request.isForced ? "it takes no address" : "it takes an address only if no other node can"
+    let lastResort = "it takes an address only if no node holds it, and does not replace an unhealthy holder"
+    let effect = request.isForced ? "it takes no address" : lastResort
     return "\(context.name) is drained \(end): \(handover), and \(effect)"
   }
 

@@ -31,7 +31,7 @@ struct DrainTests {
       try await cluster.stop("n1")
       try cluster.start("n1")
       try await cluster.wait(until: "n1 is drained again") {
-        try cluster.router(on: "n1").reason.contains("drained: it holds the addresses only if")
+        try cluster.router(on: "n1").reason.contains("drained: it holds the addresses only if no other node does")
       }
       try await cluster.stop("n2")
       try await cluster.holder(is: "n3")

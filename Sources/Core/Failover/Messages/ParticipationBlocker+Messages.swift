@@ -33,7 +33,7 @@ extension ParticipationBlocker {
     case .stopped: "vipd is stopping"
     case .drained(isForced: true): "drained by an admin: it holds no address (until `vipctl resume`)"
     case .drained(isForced: false):
-      "drained: it holds the addresses only if no other node can (until `vipctl resume`)"
+      "drained: it holds the addresses only if no other node does, and replaces no unhealthy holder (until `vipctl resume`)"
     case .reconfigured: "the cluster file changed"
     case .removed: "this virtual router, or this node in it, was removed from the configuration"
     case .interfaceMissing(let name): "there is no interface \(name)"

@@ -39,7 +39,7 @@ public struct Priority: RawRepresentable, Sendable, Hashable, Codable, Comparabl
   /// owner.
   public static let pinned = Priority(unchecked: 254)
 
-  /// 1: for a node that should hold the addresses only if no other node can.
+  /// 1: for a node that should hold the addresses only if no other node does.
   public static let least = Priority(unchecked: 1)
   /// The RFC's default for a Backup Router: 100.
   public static let standard = Priority(unchecked: 100)

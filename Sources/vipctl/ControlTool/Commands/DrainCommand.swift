@@ -10,12 +10,15 @@ import TextOutput
 struct DrainCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "drain",
-    abstract: "Move this node's addresses to other nodes, and hold them only if no other node can.",
+    abstract: "Move this node's addresses to other nodes, for maintenance.",
     discussion: """
-      This node serves until another one takes over. If none does, this command fails, and the node is not drained. It also \
-      refuses a successor that exchanges no IP packets with this node, or whose port stays closed for 13 s. On a standby, it \
-      refuses to drain the last healthy node whose port is open. With `verify` \
-      in the cluster file, it also reports whether the new holder responds. A drain survives a restart of vipd. Without --for, it ends when the host boots.
+      This node serves until another one takes over. If none does, this command fails, and the node is not drained. A drained node \
+      takes an address only if no node holds it, and does not replace an unhealthy holder. A drain survives a restart of vipd. \
+      Without --for, it ends when the host boots.
+
+      The command refuses a successor that is unhealthy, or exchanges no IP packets with this node. It cannot see the health of keepalived, or of a node \
+      without the same key. With `verify`, it reports whether the new holder responds. With `verify`'s `failover`, it also refuses a successor whose \
+      port stays closed for 13 s, and does not drain the last healthy node whose port is open.
 
       With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \
       none of them. Without that key, or if vipd cannot see some connections, --wait says so and does not drain the node.

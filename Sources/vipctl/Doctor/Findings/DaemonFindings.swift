@@ -109,7 +109,7 @@ struct DaemonFindings: Sendable {
     case .noKey, .wrongKey:
       "the nodes cannot communicate, so moves are slower, and a broken standby goes unnoticed"
     case .exposedSecret: "a user who has the key can move the addresses"
-    case .drainedNode: "it takes over only if no other node can"
+    case .drainedNode: "it does not replace an unhealthy holder, nor, after --force, a dead one"
     case .failedAlert: "you may not be told of an outage"
     case .demoted: "it takes over only if no healthy node can"
     case .tracker: "a node with a failed health check takes over only if no healthy node can"
