@@ -140,7 +140,9 @@ struct CommandChecksTests {
       (configuration(vrid: vrid(13)), nil),
       (
         configuration(name: "web", vrid: vrid(13)),
-        "10.0.0.39 would change from ingress to web, and two nodes could hold it during the change (first remove it "
+        "10.0.0.39 would change from ingress to web, and two nodes could hold it during the change (if all nodes "
+          + "run vipd with the cluster key, change only the name and reload all nodes, then change the VRID and reload "
+          + "them again; otherwise, first remove it "
           + "from the file and reload all nodes, then add it to web and reload them again; a restart is no safer)"
       ),
     ] as [(VirtualRouterConfiguration, String?)])

@@ -24,9 +24,15 @@ public struct CommandChecks {
   public func rejection(of configurations: [VirtualRouterConfiguration]) -> String? {
     for configuration in configurations {
       if let (address, old) = addressOfAnotherRouter(in: configuration, among: configurations) {
+        let isOldGone = !configurations.contains { $0.vrid == old.vrid || $0.name == old.name }
+        let isNew = configuration.predecessor(in: node.configurations, new: configurations) == nil
+        let renaming =
+          "if all nodes run vipd with the cluster key, change only the name and reload all nodes, then change the VRID "
+          + "and reload them again; otherwise, "
         return
-          "\(address) would change from \(old) to \(configuration.name), and two nodes could hold it during the change"
-          + " (first remove it from the file and reload all nodes, then add it to \(configuration.name) and reload them again; a restart is no safer)"
+          "\(address) would change from \(old.name) to \(configuration.name), and two nodes could hold it during the change"
+          + " (\(isOldGone && isNew ? renaming : "")first remove it from the file and reload all nodes, then add it to "
+          + "\(configuration.name) and reload them again; a restart is no safer)"
       }
       guard let router = node.routers[configuration.vrid], router.blocker == nil else { continue }
       do throws(ParticipationBlocker) {
@@ -41,17 +47,17 @@ public struct CommandChecks {
     return nil
   }
 
-  /// Finds an address of `new` that currently belongs to another virtual router, and returns it with that router's
-  /// name. Moving it is unsafe: the nodes reload one after another, so two elections could each give it a holder.
+  /// Finds an address of `new` that currently belongs to another virtual router, and returns it with that router.
+  /// Moving it is unsafe: the nodes reload one after another, so two elections could each give it a holder.
   private func addressOfAnotherRouter(
     in new: VirtualRouterConfiguration, among newConfigurations: [VirtualRouterConfiguration]
-  ) -> (IPAddress, String)? {
+  ) -> (IPAddress, VirtualRouterConfiguration)? {
     var others = node.configurations
     if let index = new.predecessor(in: others, new: newConfigurations) { others.remove(at: index) }
     let wanted = Set(new.addresses.map(\.ip).filter { !$0.isLinkLocal })
     for other in others {
       if let shared = other.addresses.map(\.ip).first(where: wanted.contains) {
-        return (shared, other.name)
+        return (shared, other)
       }
     }
     return nil

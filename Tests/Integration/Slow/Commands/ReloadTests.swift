@@ -53,6 +53,27 @@ struct ReloadTests {
     }
   }
 
+  @Test("A reload that changes a name and a VRID together is refused, and the steps that it names cost no request")
+  func nameAndVRID() async throws {
+    var renamed = ClusterFile()
+    renamed.routers[0].name = "web"
+    var new = renamed
+    new.routers[0].vrid = 13
+    try await Cluster.with(ClusterFile()) { cluster in
+      try await cluster.holder(is: "n1")
+      let client = try await cluster.client()
+      try cluster.write(new)
+      let refusal = try cluster.vipctl("reload", on: "n1")
+      #expect(refusal.status == .exited(1) && refusal.output.contains("change only the name"), "\(refusal)")
+      for file in [renamed, new] {
+        try cluster.write(file)
+        try await cluster.reloadAll()
+        try await cluster.holder(of: "web", is: "n1")
+      }
+      cluster.expectUndisturbed(client)
+    }
+  }
+
   @Test("A reload that gives an address to another virtual router is refused, and the steps that it names work")
   func movedAddress() async throws {
     var old = ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.40/24"])
@@ -68,6 +89,7 @@ struct ReloadTests {
       let refusal = try cluster["n1"].run(Programs.beside("vipctl"), ["reload"])
       #expect(refusal.status == .exited(1), "\(refusal)")
       #expect(refusal.output.contains("10.0.10.40 would change from ingress to second"), "\(refusal)")
+      #expect(refusal.output.contains("(first remove it from the file"), "\(refusal)")
       #expect(cluster.testbed.holders(of: "10.0.10.40").map(\.name) == ["n1"])
 
       var without = old
