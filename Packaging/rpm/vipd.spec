@@ -37,7 +37,7 @@ exit 0
 [ -d /run/systemd/system ] || exit 0
 systemctl daemon-reload || :
 if [ "$1" -gt 1 ] && systemctl is-active --quiet vipd.service; then
-  # A restart moves no address. The old version keeps running if the new one rejects the cluster file, or if
+  # A restart normally moves no address. The old version keeps running if the new one rejects the cluster file, or if
   # vipd or a helper cannot use the file or a key, or if there is an edit that nobody has reloaded.
   # On standard input, the file is checked without this host's keys and permissions.
   if [ -f /etc/vipd/vipd.yaml ] && ! vipctl check - </etc/vipd/vipd.yaml >/dev/null 2>&1; then

@@ -24,8 +24,8 @@ struct Vipd: ParsableCommand {
     abstract: "Move virtual IP addresses between hosts with VRRPv3.",
     discussion: """
       Runs in the foreground, logs to standard error, and participates in the elections of the cluster file. \
-      SIGTERM makes it hand over its addresses and exit; SIGHUP reloads the file. SIGUSR2 makes it exit for a restart: \
-      if the next vipd starts within the lease, no address moves. `vipctl status` shows its state.
+      SIGTERM makes it hand over its addresses and exit; SIGHUP reloads the file, which moves an address only if the new file calls for that. SIGUSR2 makes it exit for a restart: \
+      if the next vipd starts within the lease, normally no address moves. `vipctl status` shows its state.
       """,
     version: "vipd \(vipdVersion)")
 

@@ -92,7 +92,7 @@ import Testing
         # HELP vipd_tracker_state_age_seconds Time since the tracker went up or down.
         # TYPE vipd_tracker_state_age_seconds gauge
         vipd_tracker_state_age_seconds{tracker="docker",kind="process"} 12.0
-        # HELP vipd_tracker_weight What the tracker adds to or subtracts from a priority.
+        # HELP vipd_tracker_weight The tracker's configured or computed weight, which is not always in effect.
         # TYPE vipd_tracker_weight gauge
         vipd_tracker_weight{tracker="docker",kind="process"} -120
         # HELP vipd_tracker_check_duration_seconds How long the last check took.

@@ -83,7 +83,7 @@ extension ClusterConfiguration.Tracker {
     },
     kind(
       "tcp", serviceFormat, { .tcp($0) }, example: "127.0.0.1:5432",
-      "A host and port that must accept connections. A port alone means this host. For a port that Docker publishes, use `http` or `docker`: "
+      "A host and port that must accept connections. A port alone means 127.0.0.1. For a port that Docker publishes, use `http` or `docker`: "
         + "docker-proxy accepts connections even if the service is dead."
     ) { kind in
       guard case .tcp(let service) = kind else { return nil }

@@ -45,7 +45,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
         example: "{after: 30s}",
         "When a node with a higher priority takes over from a healthy holder. Default: when it has been healthy for 10 s, which is "
           + "`{after: 10s}`. `true`: immediately. `false`: never. Repeated failures make a node wait longer. "
-          + "An unhealthy holder is always replaced."),
+          + "An unhealthy holder is replaced regardless, unless the failed check's weight is too small."),
       Key(
         "version", \.settings.version, .words(["3": .v3, "2": .v2]), example: "3",
         "The VRRP version: 3 (default), or 2 for routers that do not support version 3."),
@@ -65,8 +65,8 @@ extension ClusterConfiguration.VirtualRouterEntry {
         "Lowest TTL accepted. Default: 255, which rejects packets that crossed a router."),
       Key(
         "lease", \.settings.isLeased, .words(["on": true, "off": false]), example: "off",
-        "`on` (default): if vipd crashes or hangs, the kernel removes the addresses before another node takes over. `off`: they "
-          + "stay."),
+        "`on` (default): if vipd crashes or hangs, the kernel removes the addresses. Only nodes with vipd and the cluster key "
+          + "wait for that before they take over. `off`: the addresses stay."),
       Key(
         "connections", \.settings.keepsConnections, .words(["keep": true, "ignore": false]), example: "keep",
         "`ignore` (default): only the addresses move. `keep`: open TCP connections continue on the old holder after a planned "
@@ -74,12 +74,13 @@ extension ClusterConfiguration.VirtualRouterEntry {
           + "turns on the kernel's connection tracking. A stop of vipd keeps connections for only 15 s."),
       Key(
         "when_all_fail", \.settings.releasesWhenUnhealthy, .words(["keep": false, "release": true]), example: "keep",
-        "If every node is unhealthy: `keep` (default) leaves the addresses on the best one, `release` removes them from every "
-          + "node."),
+        "If every node is unhealthy: `keep` (default) leaves the addresses on the best one, unless the failed tracker has "
+          + "`weight: 0` or `primary`. `release` removes them from every node."),
       Key(
         "routes", \.routes, .list(of: Format(read: Route.keys.read, write: Route.keys.inline)),
         example: "[{to: default, via: 10.0.10.1}]",
-        "Routes that are installed and removed with the addresses."),
+        "Routes that are installed and removed with the addresses. Some outlive a killed vipd; see the guide Following.md."
+      ),
       Key(
         "notify", \.notify, .programs, example: "[/usr/local/bin/on-transition]",
         "A program's absolute path and arguments, as a list, or a list of such lists or mappings. It runs once for each new role, "

@@ -41,8 +41,9 @@ public enum PrometheusMetrics {
         "configuration_last_reload_successful", "Whether the last reload succeeded.", configuration.rejected == nil)
     }
     if let connections = status.connections {
-      page.add("connections", "Client connections that this node serves.", connections.open)
-      page.add("old_connections", "Connections to addresses that this node no longer holds.", connections.old)
+      page.add("connections", "With `connections: keep`: client connections that this node serves.", connections.open)
+      page.add(
+        "old_connections", "With `keep`: connections to addresses that this node no longer holds.", connections.old)
       page.add("connections_reset_total", "Lost connections that this node has reset.", connections.resets)
     }
     if let delay = status.timerDelay {
@@ -100,14 +101,17 @@ public enum PrometheusMetrics {
     }
     let states = named.split(by: { [$0.state] }, labels: { ["state": $0.rawValue] })
     page.add(
-      "address_state", "Always 1; the label has the address's state, as in the first line of the status.", states)
+      "address_state", "Always 1; the label has the state of the virtual router, under its first address.", states)
     let observers = named.split(by: { sortedByKey($0.outsideView?.nodes ?? [:]) }, labels: { ["from": $0.key] })
     page.add(
-      "address_reachable", "With `verify`: whether the address is reachable from a node; absent if unknown.", observers
+      "address_reachable",
+      "With `verify`: whether a node reaches the virtual router, under its first address; absent if unknown.", observers
     ) { _, observer in
       observer.value.result == .unknown ? nil : observer.value.result == .reachable
     }
-    page.add("address_recent_moves", "Moves of the address in the last hour.", named, value: \.movesLastHour)
+    page.add(
+      "address_recent_moves", "Moves of the virtual router's first address in the last hour.", named,
+      value: \.movesLastHour)
     let standbys = MetricSeries(addresses.filter { !$0.holders.isEmpty }) { address in
       ["virtual_router": address.virtualRouter, "next": address.next ?? ""]
     }
@@ -205,7 +209,9 @@ public enum PrometheusMetrics {
     let all = MetricSeries(trackers, labels: { ["tracker": $0.name, "kind": $0.kind] })
     page.add("tracker_up", "Whether the tracker is up.", all, value: \.up)
     page.add("tracker_state_age_seconds", "Time since the tracker went up or down.", all, value: \.since)
-    page.add("tracker_weight", "What the tracker adds to or subtracts from a priority.", all, value: \.weight)
+    page.add(
+      "tracker_weight", "The tracker's configured or computed weight, which is not always in effect.", all,
+      value: \.weight)
     page.add("tracker_check_duration_seconds", "How long the last check took.", all, value: \.duration)
     page.add("tracker_checks_total", "Checks run by the tracker.", all, value: \.checks)
     page.add("tracker_timeouts_total", "Checks that timed out.", all, value: \.timeouts)

@@ -32,7 +32,7 @@ struct CheckCommand: AsyncParsableCommand {
     completion: .file(extensions: ["yaml", "yml"]))
   var files: [String] = []
 
-  @Flag(help: "Print a JSON object for each file.")
+  @Flag(help: "Print a JSON object for each readable file.")
   var json = false
 
   @Flag(help: "Treat warnings as errors.")

@@ -22,7 +22,9 @@ struct DaemonOptions: ParsableArguments {
       discussion: "This is the address in the cluster file's control.listen.", valueName: "url"))
   var url: ServiceEndpoint?
 
-  @Option(help: ArgumentHelp("Wait this long for vipd. \(TimeSpan.examples)", valueName: "time"))
+  @Option(
+    help: ArgumentHelp(
+      "Wait this long for vipd, except for a reload, drain, or move. \(TimeSpan.examples)", valueName: "time"))
   var timeout = TimeSpan(.seconds(2))
 
   mutating func validate() throws {

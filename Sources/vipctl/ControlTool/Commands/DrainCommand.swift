@@ -24,8 +24,7 @@ struct DrainCommand: AsyncParsableCommand {
       none of them. Without that key, or if vipd cannot see some connections, --wait says so and does not drain the node.
 
       Exit codes: 0 other nodes hold the addresses; 1 no other node took over, the new holder does not answer (unless `verify` has never succeeded), \
-      connections were left or lost with --wait, or \
-      the command failed.
+      connections were left or lost with --wait, or the command failed. Only what this run moves is tested, so repeating a failed drain can exit with 0.
       """)
 
   private static let pollInterval = Duration.milliseconds(200)

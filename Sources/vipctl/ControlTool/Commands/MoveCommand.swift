@@ -9,16 +9,18 @@ struct MoveCommand: AsyncParsableCommand {
     commandName: "move",
     abstract: "Move addresses to a node, which keeps them until it fails.",
     discussion: """
-      Works on any node. The old holder serves until the new one does. The addresses stay there, regardless of the other nodes' \
-      priorities, until that node fails, or until `vipctl resume` there. With `verify` in the cluster file, this reports \
-      whether the new holder responds, and exits with 1 if it does not, unless `verify` has never succeeded. It also exits with 1 if an address has left \
-      the node again. It refuses a node that exchanges no IP packets with the holder, or whose port stays closed for 13 s.
+      Moves whole virtual routers. Works on any node, except one without a link or with a forced drain. The old holder serves until the new one does. \
+      The addresses stay there until that node fails, a weight file outranks it, or you run `vipctl resume` there. It refuses a node that \
+      exchanges no IP packets with the holder, or, with `verify`'s `failover`, whose port stays closed for 13 s.
+
+      With `verify`, this reports whether the new holder responds, and exits with 1 if it does not, unless `verify` has never succeeded. \
+      It also exits with 1 if an address has left the node again. Only what this run moves is tested, so repeating a failed move can exit with 0.
       """)
 
   @Argument(help: "The node's name in the cluster file.")
   var node: String
 
-  @Argument(help: "Only these addresses, or virtual routers. Default: all.")
+  @Argument(help: "The virtual routers, by name or address. Default: all that both nodes are in.")
   var addresses: [String] = []
 
   @OptionGroup var daemon: DaemonOptions

@@ -10,7 +10,7 @@ struct WatchCommand: AsyncParsableCommand {
     abstract: "Show events as they happen, until interrupted.",
     discussion: """
       On a terminal: the status, updated at each event and every second. Otherwise, or with --lines: one line for each event. If \
-      vipd restarts, vipctl reconnects and misses none of the new process's events.
+      vipd restarts, vipctl reconnects. It misses none of the new process's events if it has seen an event before.
       """)
 
   @Flag(help: "Print one line for each event, even on a terminal.")
