@@ -154,7 +154,7 @@ struct InitCommand: AsyncParsableCommand {
     }
     if traefik != nil, !keepConnections {
       notes += [
-        "An update of Traefik resets open connections, and a dead host is replaced after 3 s.",
+        "An update of Traefik breaks open connections, and a dead host is replaced after 3 s.",
         "To improve both, add the lines `connections: keep` and `interval: 300ms` to the virtual router, before you copy the file.",
         "Do not do that if your network filters source addresses, as most clouds do.",
       ]
