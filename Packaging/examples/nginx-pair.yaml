@@ -12,7 +12,7 @@ trackers:
   nginx:
     process: nginx                  # is it running? vipd detects its exit immediately
   site:
-    http: http://127.0.0.1/healthz
+    http: {url: "http://127.0.0.1/healthz", host: www.example.com}   # your site, on this host
     timeout: 2s                     # and does it respond?
     rise: 2
     fall: 2                         # one failed request does not move the address, two in a row do

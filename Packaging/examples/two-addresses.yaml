@@ -17,7 +17,7 @@ trackers:
   traefik:
     process: traefik
   proxy:
-    http: {url: "https://127.0.0.1/", verify: false}
+    http: {url: "https://127.0.0.1/", host: www.example.com}   # your site, on this host
     interval: 1s
     timeout: 500ms
     rise: 2

@@ -13,7 +13,7 @@ trackers:
   haproxy:
     process: haproxy
   port:
-    http: {url: "https://127.0.0.1/", verify: false}
+    http: {url: "https://127.0.0.1/", host: www.example.com}   # your site, on this host
     interval: 1s
     timeout: 500ms
     rise: 3

@@ -48,6 +48,37 @@ struct TraefikTests {
       }
     }
   }
+
+  @Test("If Traefik redirects /ping, the doctor's flag makes Traefik answer it")
+  func redirectedPing() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let node = testbed["n1"]
+      func start(adding flags: [String], until response: String) async throws -> NodeProcess {
+        let entryPoints = [
+          "web.address=:80", "websecure.address=:443", "web.http.redirections.entrypoint.to=websecure",
+        ]
+        let traefik = try node.spawn(PageReader.traefik(), entryPoints.map { "--entrypoints.\($0)" } + flags)
+        try await eventually("Traefik responds with \(response): \(traefik.log)") {
+          try node.shell("curl -si 127.0.0.1/ping").contains(response)
+        }
+        return traefik
+      }
+      func advice() throws -> [String] {
+        let examination = try DoctorTestbed(testbed: testbed).examine(
+          "n1", ["--listen", "0", "--config", "/run/vipd.yaml"])
+        return examination.findings.filter { $0.subject == "http" }.compactMap(\.fix.advice)
+      }
+      let options = "10.0.10.39/24 --nodes n1=10.0.10.31 --check http://127.0.0.1/ping --directory /run"
+      try node.perform("'\(Programs.beside("vipctl"))' init \(options)")
+
+      let traefik = try await start(adding: [], until: "301 Moved")
+      let flag = try #require(advice().first?.firstMatch(of: /keep the check, and start Traefik with (\S+);/)).1
+      traefik.kill()
+      traefik.waitBlocking()
+      _ = try await start(adding: [String(flag)], until: "200 OK")
+      #expect(try advice().isEmpty)
+    }
+  }
 }
 
 private struct Managers {

@@ -9,8 +9,9 @@ import Testing
 /// The file of `vipctl init` with an nginx that serves clients, but gives another answer to a check of its front page.
 @Suite("Checks of nginx's front page", .secondTier, .runsClusters, .printsDaemonLogs)
 struct FrontPageTests {
-  private static let statusAdvice = "if clients are served, set the check's `status` or `host`"
-  private static let tlsAdvice = "if clients are served, set the check's `host` or `verify: false`"
+  private static let condition = "if the check fails on every node although clients are served"
+  private static let statusAdvice = "\(condition), set its `status` or `host`"
+  private static let tlsAdvice = "\(condition), set its `host` or `verify: false`"
 
   /// A pair whose nginx gives this answer to the check. The files /run/403 and /run/502 change it.
   private func withPair(
@@ -86,21 +87,58 @@ struct FrontPageTests {
     }
   }
 
-  /// The options of each tracker, and whether the doctor must warn about it.
-  private static let redirects: KeyValuePairs<String, (options: String, isReported: Bool)> = [
-    "front": ("url: 'http://127.0.0.1/'", true), "query": ("url: 'http://127.0.0.1/health?full=1'", true),
-    "fixed": ("url: 'http://127.0.0.1/fixed'", true), "mixed": ("url: 'http://127.0.0.1/', status: [200, 301]", true),
-    "expected": ("url: 'http://127.0.0.1/', status: [301, 302]", false),
-    "login": ("url: 'http://127.0.0.1/app'", false),
-    "relative": ("url: 'http://127.0.0.1/admin'", false), "failing": ("url: 'http://127.0.0.1/', status: 200", false),
+  @Test("If the check gets a 4xx status on every node, the advised `host` repairs it")
+  func wrongSite() async throws {
+    try await withPair(answering: "403") { cluster in
+      try await cluster.awaitStatus(on: "n1", saying: Self.statusAdvice)
+      try cluster.write(text: cluster.fileText.replacing(", status:", with: ", host: example.org, status:"))
+      try await cluster.reloadAll()
+      try await cluster.awaitStatus(on: "n1", saying: "OK, 10.0.10.39 is reachable from n2")
+    }
+  }
+
+  private static let unnamedSite = "check https://127.0.0.1/ instead, with your site's name in `host`"
+
+  /// The options of each tracker, and a part of the doctor's advice; nil if the doctor must not warn.
+  private static let redirects: KeyValuePairs<String, (options: String, advice: String?)> = [
+    "front": ("url: 'http://127.0.0.1/'", unnamedSite),
+    "mixed": ("url: 'http://127.0.0.1/', status: [200, 301]", unnamedSite),
+    "query": (
+      "url: 'http://[::1]/health?full=1', host: a.example", "https://[::1]/health?full=1 instead, with `host: a"
+    ),
+    "fixed": ("url: 'http://127.0.0.1/fixed'", "with `host: example.org` beside `url`, and `verify: false` if"),
+    "port": ("url: 'http://127.0.0.1/port'", "check https://127.0.0.1:8443/port instead, with `host: example.org`"),
+    "long": ("url: 'http://127.0.0.1/long'", nil),
+    "with-www": ("url: 'http://127.0.0.1/www', host: Example.org", "http://127.0.0.1/www instead, with `host: www."),
+    "without-www": ("url: 'http://127.0.0.1/fixed', host: 'www.example.org:80'", "with `host: example.org`"),
+    "alias": ("url: 'http://127.0.0.1/fixed', host: example.net", "with `host: example.org`"),
+    "lenient": ("url: 'http://127.0.0.1/', status: [301, 404]", "remove 404 from `status`"),
+    "sign-on": ("url: 'https://127.0.0.1/fixed', host: app.example.org, verify: false", nil),
+    "downgrade": ("url: 'https://127.0.0.1/www', host: example.org, verify: false", nil),
+    "fragment": ("url: 'http://127.0.0.1/fragment'", nil),
+    "other-site": ("url: 'http://127.0.0.1/www'", nil),
+    "gateway": ("url: 'http://10.0.10.1/'", nil),
+    "expected": ("url: 'http://127.0.0.1/', status: [301, 302]", nil),
+    "login": ("url: 'http://127.0.0.1/app'", nil),
+    "relative": ("url: 'http://127.0.0.1/admin'", nil),
+    "failing": ("url: 'http://127.0.0.1/', status: 200", nil),
   ]
 
-  @Test("The doctor warns about a passing check that is redirected to HTTPS, before vipd starts and while it runs")
-  func redirectToHTTPS() async throws {
+  @Test("The doctor warns about a check that is redirected within its site, before vipd starts and while it runs")
+  func redirectWithinSite() async throws {
+    // A regular expression once needed minutes for the `Location` of /long.
     let directives = """
+      listen 443 ssl;
+      ssl_certificate /run/certificate;
+      ssl_certificate_key /run/private-key;
+      set $letters \(String(repeating: "a", count: 4000));
+      if ($uri = /long) { return 301 "https://\(String(repeating: "${letters}", count: 15))/\u{85}"; }
       if ($uri = /app) { return 302 https://example.org/login?next=/app; }
+      if ($uri = /fragment) { return 302 "https://example.org/#/login"; }
       if ($uri = /admin) { return 302 /login; }
       if ($uri = /fixed) { return 301 https://example.org; }
+      if ($uri = /port) { return 301 https://example.org:8443/port; }
+      if ($uri = /www) { return 301 http://www.example.org/www; }
       return 301 https://$host$request_uri;
       """
     var file = ClusterFile()
@@ -110,11 +148,17 @@ struct FrontPageTests {
     try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
       func expectWarnings() throws {
         let arguments = ["--listen", "0", "--config", "/run/rehearsal/vipd.yaml"]
-        let warnings = try cluster.doctor.examine("n1", arguments).findings.filter { $0.text.contains("redirect") }
-        #expect(warnings.map(\.subject) == Self.redirects.filter(\.value.isReported).map(\.key))
-        #expect(warnings.allSatisfy { $0.severity == .warning && $0.sentence.contains("check https://127.0.0.1/") })
+        let findings = try cluster.doctor.examine("n1", arguments, as: ["prlimit", "--cpu=20"]).findings
+        let warnings = findings.filter { $0.text.contains("redirect") }
+        let expected = Self.redirects.filter { $0.value.advice != nil }
+        #expect(warnings.map(\.subject) == expected.map(\.key))
+        for (warning, advice) in zip(warnings, expected.compactMap(\.value.advice)) {
+          #expect(warning.severity == .warning && warning.sentence.contains(advice))
+        }
       }
       try cluster.write(file)
+      try cluster.n1.perform("ip address add 10.0.10.1/32 dev lo")
+      try cluster.n1.makeCertificate()
       try cluster.n1.startNginx(adding: directives)
       try await cluster.wait(until: "nginx answers") {
         try cluster.n1.run("curl", ["http://127.0.0.1/"]).status.isSuccess

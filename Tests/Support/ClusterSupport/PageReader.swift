@@ -163,6 +163,7 @@ struct PageReader {
       vipd) daemon="vipd --config /etc/vipd/vipd.yaml --control /run/vipd/vipd.sock" ready="test -S /run/vipd/vipd.sock" ;;
       keepalived) daemon="keepalived -n -l -D -f /etc/keepalived/keepalived.conf -p /run/keepalived.pid -r /run/keepalived_vrrp.pid" ready=true ;;
       nginx) daemon="nginx -e stderr -c /run/nginx.conf" ready="curl --silent 127.0.0.1" ;;
+      app) daemon="stub http --port 3000 --name $(hostname)" ready="curl --silent 127.0.0.1:3000" ;;
       docker) daemon=$(cat /run/docker.command) ready=true ;;
       *) exit 1 ;;
     esac
@@ -255,17 +256,9 @@ struct PageReader {
     // The reader's laptop stands in for the gateway too.
     try testbed.client.perform("ip address add 192.168.20.1/24 dev eth0")
     try await testbed.client.startHTTPService()
-    let file = """
-      daemon off; pid /run/nginx.pid; events {}
-      http { access_log off; server { listen 80; root /var/www/html; } }
-
-      """
-    for node in testbed.nodes {
-      try node.write(file, toRun: "nginx.conf")
-      try require(
-        "mount -t tmpfs tmpfs /var/www; mkdir /var/www/html; touch /var/www/html/index.html; systemctl start nginx",
-        on: node.name)
-    }
+    try doctor.makeConfigurationPrivate(on: testbed.client.name)
+    try NginxSites.install(on: testbed)
+    for node in testbed.nodes { try require("systemctl start app && systemctl start nginx", on: node.name) }
   }
 
   /// Makes a node a manager whose dockerd the stub for systemctl controls.

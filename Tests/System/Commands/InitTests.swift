@@ -103,21 +103,46 @@ struct InitTests {
     }
   }
 
-  @Test("Only a front page may answer 401 or 404, and only HTTPS on loopback may have any certificate")
+  @Test("With an address, only a front page may answer 401 or 404, and only HTTPS on loopback may have any certificate")
   func httpOptions() async throws {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       for (url, isFrontPage, verifies) in [
         ("http://127.0.0.1", true, true), ("http://127.0.0.1/health", false, true), ("https://[::1]/", true, false),
-        ("https://localhost/health", false, false), ("https://example.org:8443/", true, true),
+        ("https://localhost/health", false, false), ("https://10.0.10.1:8443/", true, true),
       ] {
-        _ = try initialize(Self.usual + ["--check", url], on: testbed["n1"])
+        let output = try initialize(Self.usual + ["--check", url], on: testbed["n1"]).output
         let text = try testbed["n1"].shell("cat /run/new/vipd.yaml; rm -r /run/new")
         var expected = try #require(ClusterConfiguration.HTTPCheck(url: url))
         expected.verifies = verifies
         if isFrontPage { expected.statuses = [200...399, 401...401, 404...404] }
         #expect(
           try Configuration.ClusterFile.parse(text: text, fileName: "f").get().trackers[0].kind == .http(expected))
-        #expect(text.contains("lost its site") == isFrontPage && text.contains("expired certificate") == !verifies)
+        #expect(text.contains("can also take it") == isFrontPage && text.contains("expired certificate") == !verifies)
+        #expect(text.contains(/default site.*nginx.*\n.*host:/) && !output.contains("asks its own server"))
+      }
+    }
+  }
+
+  @Test("A site's name goes into `host`, and each node asks its own server")
+  func siteNames() async throws {
+    let ipv6 = ["fd00::39/64", "--nodes", "n1=fd00::31,n2=fd00::32"]
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      for (cluster, url, written, isFrontPage, verifiedPort) in [
+        (Self.usual, "https://www.example.com", "https://127.0.0.1/", true, "443"),
+        (Self.usual, "http://www.example.com/?a=b#c", "http://127.0.0.1/?a=b", true, "80"),
+        (Self.usual, "https://www.example.com:8443/up?a=b", "https://127.0.0.1:8443/up?a=b", false, nil),
+        (ipv6, "https://www.example.com/", "https://[::1]/", true, "443"),
+      ] as [([String], String, String, Bool, Substring?)] {
+        let output = try initialize(cluster + ["--check", url], on: testbed["n1"]).output
+        let text = try testbed["n1"].shell("cat /run/new/vipd.yaml; rm -r /run/new")
+        var expected = try #require(ClusterConfiguration.HTTPCheck(url: written))
+        expected.host = "www.example.com"
+        if isFrontPage { expected.statuses = [200...399, 401...401] }
+        let outcome = Configuration.ClusterFile.parse(text: text, fileName: "f")
+        #expect(try outcome.get().trackers[0].kind == .http(expected) && outcome.diagnostics.isEmpty, "\(text)")
+        #expect(text.contains("add `verify: false`") == expected.isSecure && !text.contains("default site"))
+        #expect(text.firstMatch(of: /\n +verify: \{tcp: (\d+)/)?.1 == verifiedPort)
+        #expect(output.contains("asks its own server for www.example.com") && output.contains("needs an address"))
       }
     }
   }

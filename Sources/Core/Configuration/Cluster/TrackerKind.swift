@@ -143,6 +143,9 @@ extension ClusterConfiguration {
     public var port: UInt16
 
     public var isLoopback: Bool { host.lowercased() == "localhost" || IPAddress(host)?.isLoopback == true }
+
+    /// The host if it can be the name of a site; nil for an address, and for localhost.
+    public var siteName: String? { isLoopback || IPAddress(host) != nil ? nil : host }
   }
 
   /// Succeeds while the file exists, or contains a number.

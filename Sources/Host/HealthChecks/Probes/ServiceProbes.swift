@@ -50,16 +50,21 @@ extension ClusterConfiguration.HTTPCheck {
 
   fileprivate var endpoint: ServiceEndpoint { socket.map(ServiceEndpoint.unix) ?? service.endpoint }
 
-  /// Sends the request, and tells whether it passes only as a redirect to HTTPS. False if `status` lists only redirects.
+  /// Sends the request. If it passes only as a redirect to HTTPS, or to the same name with or without `www.`, returns
+  /// the redirect's URL. Nil if `status` lists only redirects.
   ///
-  /// Such a redirect names the same page or the front page. An application's redirect to its login page names another.
-  public func passesOnRedirectToHTTPS(within timeout: Duration) async -> Bool {
+  /// Such a redirect names the same page or the front page. One to a login names another page, or has a fragment.
+  public func redirectWithinSite(within timeout: Duration) async -> Self? {
     let expectsRedirect = statuses.allSatisfy { $0.lowerBound >= 300 && $0.upperBound < 400 }
-    guard !isSecure, !expectsRedirect, let response = try? await request(to: endpoint).ask(within: timeout),
+    guard !expectsRedirect, let response = try? await request(to: endpoint).ask(within: timeout),
       (300..<400).contains(response.status), result(for: response).verdict == .success,
-      let page = response.location?.wholeMatch(of: #/(?i)https://[^/?]+(.*)/#)?.1
-    else { return false }
-    return [target[...], target.prefix { $0 != "?" }, "/", ""].contains(page)
+      let location = response.location, !location.contains("#"), let destination = Self(url: location),
+      [target[...], target.prefix { $0 != "?" }, "/"].contains(destination.target[...])
+    else { return nil }
+    guard destination.isSecure == isSecure else { return destination.isSecure ? destination : nil }
+    let name = (host ?? service.host).prefix { $0 != ":" }.lowercased()
+    let newName = destination.service.host.lowercased()
+    return newName == "www.\(name)" || name == "www.\(newName)" ? destination : nil
   }
 
   fileprivate func request(to endpoint: ServiceEndpoint) -> HTTPRequest {

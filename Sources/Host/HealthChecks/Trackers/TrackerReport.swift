@@ -63,11 +63,11 @@ public struct TrackerReport: Codable, Sendable, Hashable {
     case clientError
     case tlsError
 
-    /// Names the keys that may be wrong.
+    /// Names the keys that may be wrong. The check must fail everywhere: a correct failover serves clients too.
     public var advice: String {
       switch self {
-      case .clientError: "if clients are served, set the check's `status` or `host`"
-      case .tlsError: "if clients are served, set the check's `host` or `verify: false`"
+      case .clientError: "if the check fails on every node although clients are served, set its `status` or `host`"
+      case .tlsError: "if the check fails on every node although clients are served, set its `host` or `verify: false`"
       }
     }
   }

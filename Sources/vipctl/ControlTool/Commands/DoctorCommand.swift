@@ -18,7 +18,7 @@ struct DoctorCommand: AsyncParsableCommand {
     discussion: """
       Checks capabilities, kernel settings, networkd and NetworkManager. Listens on the network for other routers with the cluster's \
       VRIDs, and for peers with different settings. Queries vipd, if it is running, for the state of the other nodes. \
-      If vipd is not running, this command runs each health check once, including your scripts. It always sends the request of a passing `http` check, to detect a redirect to HTTPS. It does both only if nobody but you and root can change the cluster file. It changes nothing itself, except that the interface is promiscuous while it listens. \
+      If vipd is not running, this command runs each health check once, including your scripts. It always sends the request of a passing `http` check on loopback, to detect a redirect. It does both only if nobody but you and root can change the cluster file. It changes nothing itself, except that the interface is promiscuous while it listens. \
       Some checks need root.
 
       Exit codes: 0 no problem found, though there may be notes; 1 the checks failed; 2 something may fail (warnings); \

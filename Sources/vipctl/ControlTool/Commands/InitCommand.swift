@@ -16,7 +16,10 @@ struct InitCommand: AsyncParsableCommand {
       Run this once, on one node. It prints the firewall rules for this host, and the commands that copy both files \
       to the other nodes. It never overwrites a file, and changes nothing else.
 
-      Example: vipctl init 192.168.20.10/24 --nodes web1=192.168.20.11,web2=192.168.20.12 --check http://127.0.0.1/
+      Example: vipctl init 192.168.20.10/24 --nodes web1=192.168.20.11,web2=192.168.20.12 --check https://www.example.com/ --check tcp=443
+
+      Give one URL for each site that matters, as a browser shows it after all redirects. Without HTTPS, write http:// and tcp=80. In the file, add \
+      `verify: false` to a check for a self-signed certificate, a private authority, or a CDN's origin certificate. Add `body` if a broken site can answer with 200 or a redirect.
       """)
 
   private static let standardDirectory = "/etc/vipd"
@@ -66,7 +69,7 @@ struct InitCommand: AsyncParsableCommand {
   func run() async throws {
     let file = try validFile()
     try writeFiles(file)
-    for paragraph in [verifyNotes(for: file), timingNotes(for: file)] where !paragraph.isEmpty {
+    for paragraph in [siteNotes, verifyNotes(for: file), timingNotes(for: file)] where !paragraph.isEmpty {
       Terminal.write("\n" + paragraph.joined(separator: "\n") + "\n")
     }
     Terminal.write(await remainingSteps(for: file.nodes))
@@ -123,6 +126,12 @@ struct InitCommand: AsyncParsableCommand {
   }
 
   // MARK: What the file does
+
+  private var siteNotes: [String] {
+    let names = check.compactMap(\.http?.service.siteName).uniqued
+    let limit = "A check of another host, such as a gateway, needs an address in its URL."
+    return names.isEmpty ? [] : ["Each node asks its own server for \(names.inWords).", limit]
+  }
 
   /// These name no firewall rule for the port, because a rule for only the nodes would hide an outage from `verify`.
   private func verifyNotes(for file: StarterFile) -> [String] {

@@ -87,10 +87,7 @@ struct StarterFile {
     var lines = nodes.map { "  - {\($0.keys)}" }
     if !checks.isEmpty {
       lines += ["", "# Health checks. Each node checks its own host.", "trackers:"]
-      for (name, check) in zip(trackerNames, checks) {
-        lines += check.options.flatMap(\.comment).map { "  # \($0)" }
-        lines.append("  \(name): {\(check.keys)}")
-      }
+      for (name, check) in zip(trackerNames, checks) { lines += check.lines(named: name, family: address.family) }
     }
     if isPair {
       if checks.isEmpty { lines += ["", "# trackers:    # The check below needs this line too."] }
@@ -184,16 +181,16 @@ struct CheckArgument {
   let kind: String
   /// As YAML.
   let value: String
-  fileprivate private(set) var options: [HTTPOption] = []
+  /// Nil for other kinds, and for an invalid URL, which the parser reports later.
+  private(set) var http: ClusterConfiguration.HTTPCheck?
 
   init(_ text: String) throws {
     let prefix = String(text.prefix { $0 != "=" })
     let rest = String(text.dropFirst(prefix.count + 1))
     if text.hasPrefix("http://") || text.hasPrefix("https://") {
       kind = "http"
-      options = HTTPOption.needed(for: text)
-      let settings = ["url: \(text.yaml)"] + options.map(\.setting)
-      value = options.isEmpty ? text.yaml : "{\(settings.joined(separator: ", "))}"
+      value = text.yaml
+      http = ClusterConfiguration.HTTPCheck(url: text)
     } else if prefix == "docker" {
       kind = prefix
       value = "{service: \(rest.yaml)}"
@@ -208,8 +205,17 @@ struct CheckArgument {
     }
   }
 
-  /// Its keys in the cluster file.
-  fileprivate var keys: String { "\(kind): \(value)" + (kind == "http" ? ", \(StarterFile.httpTimeout)" : "") }
+  /// Its tracker in the cluster file, below its comments. `family` is that of the virtual address.
+  fileprivate func lines(named name: String, family: IPFamily) -> [String] {
+    guard var http else { return ["  \(name): {\(kind): \(value)}"] }
+    let options = HTTPOption.needed(for: http)
+    // A site's name resolves to the virtual address, where every node would check the holder.
+    if http.service.siteName != nil { http.service.host = family == .ipv4 ? "127.0.0.1" : "::1" }
+    let settings = options.compactMap(\.setting).joined(separator: ", ")
+    let check = settings.isEmpty ? http.url.yaml : "{url: \(http.url.yaml), \(settings)}"
+    let comments = options.flatMap(\.comment).map { "  # \($0)" }
+    return comments + ["  \(name): {http: \(check), \(StarterFile.httpTimeout)}"]
+  }
 
   /// A program and its arguments, as a YAML list.
   private static func commandList(_ command: String) throws -> String {
@@ -220,32 +226,38 @@ struct CheckArgument {
   }
 }
 
-/// A setting without which an HTTP check would fail on working servers, with a comment that gives its price.
+/// A setting that an HTTP check needs, with a comment that gives its price. A default may need only the comment.
 private struct HTTPOption {
-  let setting: String
-  let comment: [String]
+  var setting: String?
+  var comment: [String] = []
+
+  private static let defaultSite = HTTPOption(comment: [
+    "This URL asks the server's default site, which may not be yours. With nginx, Caddy, or any server that has several",
+    "sites, write your site's name beside `url`, as in `{url: URL, host: www.example.com}`.",
+  ])
 
   /// 403 is left out, because nginx returns it after a node has lost its index page.
-  private static let frontPageStatuses = HTTPOption(
+  private static let defaultFrontPage = HTTPOption(
     setting: "status: [200-399, 401, 404]",
     comment: [
       "A working server may answer 401 or 404 here, for example after certbot has run. So a node that has lost its site,",
-      "and answers 404, keeps the address. A health URL without `status` is better.",
+      "and answers 404, keeps the address, and can also take it. With `host`, or with a health URL, remove the 404.",
     ])
 
   private static let anyCertificate = HTTPOption(
     setting: "verify: false",
-    comment: [
-      "No ordinary certificate is valid for this URL. With `verify: false`, an expired certificate goes unnoticed.",
-      "Caddy and some other servers also need your site's name beside `url`, as in `host: www.example.com`.",
-    ])
+    comment: ["`verify: false` also accepts an expired certificate. Remove it if the hosts trust the one for `host`."])
 
-  /// Empty for an invalid URL, which the parser reports later.
-  static func needed(for url: String) -> [HTTPOption] {
-    guard let check = ClusterConfiguration.HTTPCheck(url: url) else { return [] }
-    var options: [HTTPOption] = []
+  private static let validCertificate = HTTPOption(comment: [
+    "If the hosts do not trust the certificate's issuer, add `verify: false` beside `url`. Expiry then goes unnoticed."
+  ])
+
+  static func needed(for check: ClusterConfiguration.HTTPCheck) -> [HTTPOption] {
+    let name = check.service.siteName
+    var options = [name.map { HTTPOption(setting: "host: \($0.yaml)") } ?? defaultSite]
     let path = check.target.prefix { $0 != "?" }
-    if path == "/" { options.append(frontPageStatuses) }
+    if path == "/" { options.append(name == nil ? defaultFrontPage : HTTPOption(setting: "status: [200-399, 401]")) }
+    if check.isSecure, name != nil { options.append(validCertificate) }
     if check.isSecure, check.service.isLoopback { options.append(anyCertificate) }
     return options
   }

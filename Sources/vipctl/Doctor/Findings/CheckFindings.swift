@@ -59,27 +59,40 @@ struct CheckFindings {
     }
   }
 
-  /// A warning for each `http` check that is redirected to HTTPS. Failing checks are skipped, because they may hang.
+  /// A warning for each `http` check on loopback that gets a redirect instead of the site. From another host, such as a
+  /// gateway, a redirect proves enough. Failing checks are skipped, because they may hang.
   private func redirects(except failing: [String]) async -> [Problem] {
     var findings: [Problem] = []
     for tracker in context.trackers where !failing.contains(tracker.name.rawValue) {
-      guard case .http(let check) = tracker.kind, await check.passesOnRedirectToHTTPS(within: tracker.timeout)
+      guard case .http(let check) = tracker.kind, check.service.isLoopback,
+        let destination = await check.redirectWithinSite(within: tracker.timeout)
       else { continue }
       findings.append(
         Problem(
-          .clusterFile, .warning, tracker.name.rawValue, seen: "the check passes on a redirect to HTTPS",
+          .clusterFile, .warning, tracker.name.rawValue, seen: "the check passes on a redirect to \(destination.url)",
           why: "it also passes while the site behind the redirect is down, so the address would not move",
-          advice: "check https://127.0.0.1\(check.target) instead, with `verify: false` beside `url`, "
-            + "and give the virtual router's `verify` your HTTPS port",
-          fix: []))
+          advice: cure(for: check, sentTo: destination), fix: []))
     }
     return findings
+  }
+
+  private func cure(for check: ClusterConfiguration.HTTPCheck, sentTo site: ClusterConfiguration.HTTPCheck) -> String {
+    var direct = site
+    direct.service.host = check.service.host
+    direct.target = check.target
+    let hostKey = site.service.siteName.map { "`host: \($0)`" } ?? "your site's name in `host`"
+    var advice = "if this host serves that site, check \(direct.url) instead, with \(hostKey) beside `url`"
+    if site.isSecure { advice += ", and `verify: false` if the hosts do not trust the certificate's issuer" }
+    if check.statuses.contains(404...404) { advice += "; remove 404 from `status`" }
+    if direct.service != check.service { advice += "; give the virtual router's `verify` port \(site.service.port)" }
+    guard check.target == "/ping" else { return advice }
+    return "if this is Traefik, keep the check, and start Traefik with --ping.entrypoint=web; otherwise, \(advice)"
   }
 
   /// Whether the doctor would run a check of a trusted file, or ask Docker about a check's container.
   private var hasChecksToTry: Bool {
     for case .docker(let check) in context.trackers.map(\.kind) where check.container != nil { return true }
-    for case .http(let check) in context.trackers.map(\.kind) where !check.isSecure { return true }
+    for case .http(let check) in context.trackers.map(\.kind) where check.service.isLoopback { return true }
     return context.status == nil && !context.trackers.isEmpty
   }
 
@@ -150,9 +163,10 @@ extension ClusterConfiguration.Tracker {
       return [asUser(line)]
     case .script(.shell(let text)): return [asUser("sh -c \(text.shellWord)")]
     case .http(let check):
-      let url = "\(check.isSecure ? "https" : "http")://\(check.service)\(check.target)"
+      let url = "\(check.isSecure ? "https" : "http")://\(check.host ?? check.service.description)\(check.target)"
       var words = ["curl", "-v", "-X", check.method.shellWord]
-      if let host = check.host { words += ["-H", "Host: \(host)".shellWord] }
+      // curl takes the name for TLS from the URL, and not from a Host header.
+      if check.host != nil { words += ["--noproxy", "'*'", "--connect-to", "::\(check.service)".shellWord] }
       if !check.verifies { words.append("-k") }
       if let socket = check.socket { words += ["--unix-socket", socket.shellWord] }
       return [(words + [url.shellWord]).joined(separator: " ")]
