@@ -28,15 +28,18 @@ public struct ScriptInspector: Sendable {
 
   /// Whether the user keepalived_script exists.
   var hasDefaultUser: Bool
+  /// Whether the keepalived.conf at a path is this host's own. Copies of its scripts are ignored then.
+  var isOwn: @Sendable (String) -> Bool
   var inspect: @Sendable (Script) -> Result
 
   public init(
-    hasDefaultUser: Bool = false,
+    hasDefaultUser: Bool = false, isOwn: @escaping @Sendable (String) -> Bool = { _ in false },
     inspect: @escaping @Sendable (Script) -> Result = { script in
       Result(texts: [script.command.joined(separator: " ")])
     }
   ) {
     self.hasDefaultUser = hasDefaultUser
+    self.isOwn = isOwn
     self.inspect = inspect
   }
 }

@@ -114,6 +114,15 @@ import TextOutput
     #expect(run.output == "in\nvipd.yaml\n", "\(run.errors)")
   }
 
+  @Test("In an included file, and in a parameter, ${_PWD} is that file's directory", arguments: ["in", "$PWD/in"])
+  func directoryParameter(main: String) async throws {
+    let run = try await run(
+      "mkdir in/sub; mv in/more.conf in/sub/db.conf; echo 'include ${_PWD}/sub/more.conf' >in/more.conf",
+      "echo '$HERE=${_PWD}\ninclude ${HERE}/db.conf' >in/sub/more.conf",
+      Self.convert.replacing("=in/", with: "=\(main)/"))
+    #expect(run.code == 0 && run.output.contains("-psecret"), "\(run.errors)")
+  }
+
   @Test("The name of the main file's directory is no pattern")
   func directoryWithWildcards() async throws {
     let run = try await run("mv in 'in[1]{a,b}'", Self.convert.replacing("in/", with: "'in[1]{a,b}'/"))
@@ -125,13 +134,15 @@ import TextOutput
     arguments: [
       ("/etc/keepalived/c.sh", "in/c.sh", true), ("/etc/keepalived/conf.d/c.sh", "in/conf.d/c.sh", true),
       ("/opt/c.sh", "in/c.sh", true), ("/opt/c.sh", "in/conf.d/c.sh", true),
-      ("/etc/keepalived/c.sh", "in/conf.d/c.sh", false),
+      ("/etc/keepalived/c.sh", "in/conf.d/c.sh", false), ("/opt/etc/keepalived/c.sh", "in/conf.d/c.sh", false),
+      ("/usr/local/keepalived/etc/keepalived/bin/c.sh", "in/bin/c.sh", true),
     ])
   func copyOfScript(path: String, copy: String, isFound: Bool) async throws {
     let run = try await convert(
       including: "conf.d/*.conf",
       after: """
         sed -i 's|/etc/keepalived/check.sh|\(path)|' in/conf.d/more.conf
+        mkdir in/bin
         printf '#!/bin/sh\\npgrep nginx || systemctl stop keepalived\\n' >\(copy)
         """)
     #expect(run.output.hasPrefix("status 1") == isFound, "\(run.errors)")

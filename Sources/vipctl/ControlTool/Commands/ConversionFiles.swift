@@ -10,14 +10,13 @@ import TextOutput
 /// Reads the scripts and included files that a keepalived.conf names, for `vipctl convert`. The module Convert is pure,
 /// and cannot do that itself.
 final class ConversionFiles: Sendable {
-  private let keepalivedDirectory = "/etc/keepalived/"
   /// Where keepalived looks for its file, if it is from a package, and if it is built from source.
   private let ownDirectories = ["/etc/keepalived/", "/usr/local/etc/keepalived/"]
   /// A user and group ID that distributions do not assign. Unlike `nobody`, it owns no files.
   private static let unusedID: UInt32 = 65530
   /// The files that were read, and that not everyone can read. The conversion's result can quote any of them.
   let privatePaths = Mutex<[String]>([])
-  /// Each file or directory that an `include` has reached, but that cannot be read in full, as `PATH: CAUSE`.
+  /// Each file or directory that an `include` needs, but that cannot be found or read in full, as `PATH: CAUSE`.
   let includeFailures = Mutex<[String]>([])
 
   /// Records a file that was read, unless it is public. Only root can find out that a directory hides it. May block.
@@ -35,7 +34,7 @@ final class ConversionFiles: Sendable {
   /// Inspects scripts that are at their path on this host, or of which a copy is beside the keepalived.conf.
   var inspector: ScriptInspector {
     let budget = ExaminationBudget()
-    return ScriptInspector(hasDefaultUser: Account(named: "keepalived_script") != nil) { script in
+    return ScriptInspector(hasDefaultUser: Account(named: "keepalived_script") != nil, isOwn: isOwn) { script in
       if let result = budget.run(on: script.command, { self.inspect(script) }) { return result }
       let warning = "\(script.command[0]) was not examined: \(ExaminationBudget.causeOfSkip)"
       return ScriptInspector.Result(warnings: [warning], texts: [script.command.joined(separator: " ")])
@@ -74,8 +73,9 @@ final class ConversionFiles: Sendable {
     if isOwn(script.mainFile) { return path }
     let base = directory(of: script.mainFile) ?? ""
     let name = String(path.split(separator: "/").last ?? "")
-    var copies = [base + path.trimmingPrefix(keepalivedDirectory), base + name]
-    if !path.hasPrefix(keepalivedDirectory) { copies.append((directory(of: script.file) ?? "") + name) }
+    let relativePath = partBelowKeepalivedDirectory(of: path)
+    var copies = [base + (relativePath ?? path), base + name]
+    if relativePath == nil { copies.append((directory(of: script.file) ?? "") + name) }
     let hiddenCopy = copies.first { !fileExists($0) && errno == EACCES }
     return copies.first(where: fileExists) ?? hiddenCopy ?? path
   }
@@ -104,23 +104,30 @@ final class ConversionFiles: Sendable {
   /// The files that an `include` in `file` names.
   ///
   /// A relative pattern starts in the directory of `file`. An absolute one means what it says for this host's own
-  /// configuration. For a copy from another host, only the files below the main file's directory count.
+  /// configuration. For any other, /etc/keepalived means the main file's directory, and other directories are refused.
   func includes(_ pattern: String, of file: String, main: String) -> [KeepalivedSource] {
-    guard pattern.hasPrefix("/") else { return files(matching: pattern, beside: file) }
+    guard pattern.hasPrefix("/") else { return files(matching: escapedDirectory(of: file) + pattern) }
     let base = resolvedDirectory(of: main) + "/"
     let isOwnSubdirectory = ownDirectories.contains(where: base.hasPrefix) && pattern.hasPrefix(base)
     if isOwn(main) || isOwnSubdirectory { return files(matching: pattern) }
 
-    let copies = files(matching: relativePart(of: pattern), beside: main)
-    if ownDirectories.contains(where: pattern.hasPrefix) { return copies }
-    // For any other directory, the place of its copy is a guess. The guess is wrong if it leads to the main file.
-    if copies.contains(where: { $0.file.trimmingPrefix("./") == main.trimmingPrefix("./") }) { return [] }
-    for copy in copies { Terminal.report("warning: include \(pattern): assuming that \(copy.file) is its copy") }
+    guard let relativePattern = partBelowKeepalivedDirectory(of: pattern) else {
+      let cure = "copy those files into a subdirectory beside \(file), and make the include relative"
+      recordFailure(of: pattern, "it is outside /etc/keepalived, so the place of its copy is unknown (\(cure))")
+      return []
+    }
+    let copies = files(matching: escapedDirectory(of: main) + relativePattern)
+    // The directory ends before the first wildcard, and before braces that have a slash inside.
+    let subdirectory = directory(of: relativePattern.replacing(#/([*?\[]|\{[^}]*/).*/#, with: "")) ?? ""
+    if copies.isEmpty, paths(matching: escapedDirectory(of: main) + subdirectory).isEmpty {
+      let cure = "copy it from the host for `include \(pattern)`; if the host has none, an empty one will do"
+      recordFailure(of: (directory(of: main) ?? "") + subdirectory, "no such directory (\(cure))")
+    }
     return copies
   }
 
   /// Whether a main file is this host's own. A subdirectory may hold the copy of another host's files.
-  private func isOwn(_ main: String) -> Bool {
+  @Sendable private func isOwn(_ main: String) -> Bool {
     ownDirectories.map(resolvedDirectory).contains(resolvedDirectory(of: main))
   }
 
@@ -128,15 +135,13 @@ final class ConversionFiles: Sendable {
     ScriptValidation.resolvingLinks(in: directory(of: file) ?? ".")
   }
 
-  /// The part of an absolute pattern below keepalived's directory, or else its last two components.
-  private func relativePart(of pattern: String) -> String {
-    if let range = pattern.firstRange(of: "/keepalived/") { return String(pattern[range.upperBound...]) }
-    return pattern.split(separator: "/").suffix(2).joined(separator: "/")
+  /// What follows /etc/keepalived/ in a path, under any prefix of an installation; nil if the path is elsewhere.
+  private func partBelowKeepalivedDirectory(of path: String) -> String? {
+    path.firstRange(of: "/etc/keepalived/").map { String(path[$0.upperBound...]) }
   }
 
-  private func files(matching pattern: String, beside file: String) -> [KeepalivedSource] {
-    let escapedDirectory = (directory(of: file) ?? "./").replacing(#/[\\*?\[{}]/#) { "\\" + $0.output }
-    return files(matching: escapedDirectory + pattern)
+  private func escapedDirectory(of file: String) -> String {
+    (directory(of: file) ?? "./").replacing(#/[\\*?\[{}]/#) { "\\" + $0.output }
   }
 
   private func files(matching pattern: String) -> [KeepalivedSource] {

@@ -114,6 +114,8 @@ struct KeepalivedLineReader {
       }
       return
     }
+    // A relative pattern starts in the including file's directory too, and is right wherever that file was copied.
+    text.replace(#/^(?<keyword>include[rmwba]?\s+["']?)\$\{_PWD\}/+/#) { match in match.keyword }
     let replaced = substituted(text)
     guard replaced == text else {
       for line in replaced.split(whereSeparator: \.isNewline) { expand(String(line), at: place, depth: depth + 1) }
