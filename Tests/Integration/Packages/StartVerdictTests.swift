@@ -53,6 +53,7 @@ extension BootedHostsTests {
     """
 
   private static let credential = "unit LoadCredential=vipd-key:/etc/vipd/key"
+  private static let specifier = "unit LoadCredential=%p-sig:/etc/vipd/signing-key"
   private static let bothNodes =
     "sed -i 's|10.0.10.32|10.0.10.33|' vipd.yaml; ip address replace 10.0.10.33/24 dev eth0"
 
@@ -77,6 +78,11 @@ extension BootedHostsTests {
     .init("chown root key; unit SetCredential=vipd-key:\(TestbedKey.text) LoadCredential=vipd-key:/gone", .good),
     .init("sign 'credential: s'; unit LoadCredential=s:/gone", .error("/gone: cannot read the key: no such file")),
     .init("chown root signing-key; sign 'credential: s'; unit LoadCredential=s:/etc/vipd/signing-key", .good),
+    .init("sign 'credential: vipd-sig'; \(specifier)", .good),
+    .init("sign 'credential: s'; \(specifier) LoadCredential=t:/etc/%p/key", .error("s: vipd's unit lacks this")),
+    .init("chown root key; \(specifier)", .repairable("key: the user vipd cannot read it")),
+    .init("chown root key; unit LoadCredential=%p-key:/etc/vipd/key", .good),
+    .init("truncate --size 40 key; unit LoadCredential=%p-key:/etc/vipd/key", .error("key: line 1 is not a key")),
     .init("truncate --size 40 key; \(credential)", .error("/etc/vipd/key: line 1 is not a key")),
     .init("chown root key; \(credential) LoadCredential=", .repairable("key: the user vipd cannot read it")),
     .init(
@@ -101,7 +107,7 @@ extension BootedHostsTests {
     .init("\(bothNodes); unit ExecStart= 'ExecStart=/usr/sbin/vipd --node n1'", .good),
   ]
 
-  @Test("`check` approves the installed file if vipd then starts, and only then")
+  @Test("`check` rejects a file or a key that keeps vipd from starting, and `--strict` also a host that does not fit")
   func starts() async throws {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       let host = try await BootedHost.boot(on: testbed["n1"])
@@ -111,6 +117,29 @@ extension BootedHostsTests {
         try expectVerdict(of: setUp, on: host)
         try host.must("systemctl", "stop", "vipd")
       }
+    }
+  }
+
+  @Test("Neither a drop-in that the caller cannot read nor systemd's colors change the verdict")
+  func callersView() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      // Debian 12's systemctl colors only the names of the files.
+      let host = try await BootedHost.boot(.debian13, on: testbed["n1"])
+      try host.must("sh", "-c", "apt-get install --yes /packages/*.deb")
+      func check(after change: String, prefix: String = "") throws -> String {
+        try host.must("sh", "-ec", "\(Self.workingInstallation)\n\(change)\nsystemctl daemon-reload")
+        return try host.run("sh", "-c", "\(prefix) vipctl check").output
+      }
+      let asVipd = "setpriv --reuid vipd --regid vipd --clear-groups"
+      let hide = "chmod 600 /etc/systemd/system/vipd.service.d/own.conf"
+      #expect(try check(after: "chown root key", prefix: "SYSTEMD_COLORS=1").contains("the user vipd cannot read it"))
+      #expect(try check(after: "sign 'credential: s'", prefix: asVipd).contains("lacks this credential"))
+      #expect(try check(after: "sign 'credential: s'; \(hide)").contains("lacks this credential"))
+      #expect(try check(after: "truncate --size 40 key; \(hide)", prefix: asVipd).contains("line 1 is not a key"))
+
+      let unit = "unit LoadCredential=s:/etc/vipd/signing-key 'ExecStartPre=/usr/bin/vipctl check'"
+      #expect(try check(after: "sign 'credential: s'; \(unit); \(hide)", prefix: asVipd).hasSuffix(": good\n"))
+      try host.must("systemctl", "start", "vipd")
     }
   }
 

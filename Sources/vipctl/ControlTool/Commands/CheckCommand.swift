@@ -21,7 +21,7 @@ struct CheckCommand: AsyncParsableCommand {
       or if a check's host name resolves to the virtual address. Any other file is a draft, and gets none of these tests.
 
       Only root can test permissions. The tests follow the files of vipd's unit, so run `systemctl daemon-reload` after an edit. They skip \
-      `control.socket`, encrypted credentials, and files that a drop-in may provide, as with BindPaths.
+      `control.socket`, credentials with encryption or a specifier, and files that a drop-in may provide, as with BindPaths.
 
       Exit codes: 0 all files are valid; 1 at least one is not; 64 usage error.
       """)

@@ -15,7 +15,7 @@ struct ReloadCommand: AsyncParsableCommand {
       configuration stays in effect.
       """)
 
-  @Flag(help: "Apply nothing. Exit with 1 if the file, a key, or a password differs from what vipd has loaded.")
+  @Flag(help: "Apply nothing. Exit with 1 if the file or a key file has changed. A changed credential is not seen.")
   var dryRun = false
 
   @OptionGroup var daemon: DaemonOptions

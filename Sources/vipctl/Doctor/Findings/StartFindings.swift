@@ -52,9 +52,11 @@ public struct StartFindings {
   }
 
   private var clusterKey: Problem? {
-    let isCredential = unit.mayProvide(credential: "vipd-key")
-    guard let path = isCredential ? unit.source(ofCredential: "vipd-key") : KeyLocation.existingPath else { return nil }
-    return examineKey(at: path, .noKey, isCredential: isCredential, flaw: flaw(inClusterKey:))
+    // An entry with a specifier may mean another credential, so the usual file must still have a valid key.
+    let isListed = unit.mayProvide(credential: "vipd-key", bySpecifier: false)
+    guard let path = isListed ? unit.source(ofCredential: "vipd-key") : KeyLocation.existingPath else { return nil }
+    let mayBeCredential = unit.mayProvide(credential: "vipd-key")
+    return examineKey(at: path, .noKey, isCredential: mayBeCredential, flaw: flaw(inClusterKey:))
   }
 
   private func examineCredential(_ name: String) -> Problem? {
@@ -62,7 +64,7 @@ public struct StartFindings {
       let isSigningKey = configuration.signing?.sources.values.contains(.credential(name)) == true
       return examineKey(at: path, isCredential: true) { bytes in isSigningKey ? flaw(inSigningKey: bytes) : nil }
     }
-    guard unit.startsAsVipd, !unit.mayProvide(credential: name) else { return nil }
+    guard unit.startsAsVipd, unit.isComplete, !unit.mayProvide(credential: name) else { return nil }
     return failure(
       .clusterFile, name, seen: "vipd's unit lacks this credential", advice: "add LoadCredential=\(name):PATH")
   }

@@ -17,22 +17,18 @@ public enum Programs {
   private static let maxOutputBytes = 1 << 20
   private static let maxErrorBytes = 65_536
 
-  /// Runs a program until it ends, for ten seconds at most.
+  /// Runs a program until it ends, for ten seconds at most. Its output is parsed, so systemd's colors are turned off.
   ///
-  /// - Parameters:
-  ///   - program: a path, or a name to search for.
+  /// - Parameter program: a path, or a name to search for.
   /// - Returns: nil if the program does not exist or timed out.
-  public static func run(
-    _ program: String, _ arguments: [String], directory: String = "/"
-  ) async -> ProgramResult? {
+  public static func run(_ program: String, _ arguments: [String]) async -> ProgramResult? {
     await withTaskGroup(of: ProgramResult?.self) { group in
       group.addTask {
         guard
           let result = try? await Subprocess.run(
             program.contains("/") ? .path(FilePath(program)) : .name(program), arguments: Arguments(arguments),
-            workingDirectory: FilePath(directory),
-            output: .string(limit: maxOutputBytes),
-            error: .string(limit: maxErrorBytes))
+            environment: .inherit.updating(["SYSTEMD_COLORS": "0"]), workingDirectory: "/",
+            output: .string(limit: maxOutputBytes), error: .string(limit: maxErrorBytes))
         else { return nil }
         let error = result.standardError.split(separator: "\n").last.map(String.init) ?? ""
         return ProgramResult(

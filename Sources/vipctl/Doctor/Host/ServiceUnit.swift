@@ -1,4 +1,5 @@
 import Configuration
+import Glibc
 import HealthChecks
 import HostTools
 
@@ -6,10 +7,13 @@ import HostTools
 struct ServiceUnit {
   /// Empty on a host without the unit, where vipd starts as root.
   private let settings: [(key: Substring, value: String)]
+  /// False if systemctl has failed. Without root, it stops at a drop-in that only root can read.
+  let isComplete: Bool
 
   /// Reads the unit's files, because `systemctl show` does not print credentials.
   init() async {
     let result = await Programs.run("systemctl", ["cat", "vipd.service"])
+    isComplete = result?.isSuccess == true
     let lines = (result?.output ?? "").replacing("\\\n", with: " ").split(separator: "\n")
     settings = lines.compactMap { $0.wholeMatch(of: #/\s*(\w+)\s*=\s*(.*?)\s*/#) }.map { ($0.1, String($0.2)) }
   }
@@ -40,12 +44,14 @@ struct ServiceUnit {
     return mayWrite || mounts.contains(where: path.hasPrefix) || mayBeUnused
   }
 
-  /// Whether vipd may get this credential. A directory or a pattern provides the names that begin like it.
-  func mayProvide(credential name: String) -> Bool {
+  /// Whether vipd may get this credential. An entry provides the names that begin like it. A specifier may be any text.
+  func mayProvide(credential name: String, bySpecifier: Bool = true) -> Bool {
     let keys = ["LoadCredential", "LoadCredentialEncrypted", "SetCredential", "SetCredentialEncrypted"]
     let entries = keys.flatMap(values) + values(of: "ImportCredential")
     let hasOwnDirectory = values(of: "Environment").joined().contains("CREDENTIALS_DIRECTORY")
-    return hasOwnDirectory || entries.contains { entry in name.hasPrefix(entry.prefix { !":*".contains($0) }) }
+    let specifier = bySpecifier ? "*" : "%"
+    let patterns = entries.map { entry in entry.prefix { $0 != ":" }.replacing(/%./, with: specifier) + "*" }
+    return hasOwnDirectory || patterns.contains { fnmatch(String($0), name, 0) == 0 }
   }
 
   /// The file from which systemd, as root, loads this credential; nil if that is not known.
