@@ -34,7 +34,7 @@ public struct ScriptText: Sendable {
     if let line = lineThatStopsKeepalived {
       let remedy =
         isTracker
-        ? "replace it with `exit 1`, and end the script with `exit 0`"
+        ? "find the command that stops keepalived, replace it with `exit 1`, and exit with 0 while all is well"
         : "remove it, and use a tracker to detect the failure"
       return "\(line) no longer moves the address (\(remedy))"
     }

@@ -87,8 +87,8 @@ struct ScriptConverter {
       let inCopy = "in a copy of the directory of \(neighbor), over the script if it is there, and convert that copy"
       let place = inspector.isOwn(settings.mainFile) ? inCopy : "beside \(neighbor), or over the script's copy"
       log.error(
-        "\(line) cannot move the address under vipd (replace it with `exit 1`, end the script with `exit 0`, and save the "
-          + "result \(place); install it on each host when that host switches to vipd, and not before)",
+        "\(line) cannot move the address under vipd (find the command that stops keepalived, replace it with `exit 1`, exit with 0 "
+          + "while all is well, and save the result \(place); install it on each host when that host switches to vipd, and not before)",
         about: script.name, at: script.place)
     } else {
       for warning in inspection.warnings { log.warning(warning, at: script.place) }
