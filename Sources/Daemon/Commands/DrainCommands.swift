@@ -135,10 +135,10 @@ struct DrainCommands {
 
   private func confirmation(of request: DrainRequest, handedOver: [VirtualRouterConfiguration]) -> String {
     let end = request.duration.map { "for \($0.inWords)" } ?? "until `vipctl resume` or its next boot"
-    let handover = handedOver.isEmpty ? "it held no address" : "\(handedOver.names) handed over"
-    let lastResort = "it takes an address only if no node holds it, and does not replace an unhealthy holder"
-    let effect = request.isForced ? "it takes no address" : lastResort
-    return "\(context.name) is drained \(end): \(handover), and \(effect)"
+    let handover = handedOver.isEmpty ? "had no address to hand over" : "has handed over \(handedOver.names)"
+    let lastResort = "It takes an address only if no node holds it, so it will not replace an unhealthy holder"
+    let effect = request.isForced ? "It takes no address, even if no node holds it" : lastResort
+    return "\(context.name) is drained \(end), and \(handover). \(effect)"
   }
 
   /// The end of a sentence about virtual addresses that vipd cannot remove; empty if there are none.

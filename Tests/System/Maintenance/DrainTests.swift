@@ -20,7 +20,7 @@ struct DrainTests {
       try await cluster.holder(is: "n1")
       try await cluster.expectMove(losesNothing: true) {
         let answer = try command("drain", on: "n1", cluster)
-        #expect(answer.status == 200 && answer.text.contains("ingress handed over"), "\(answer)")
+        #expect(answer.status == 200 && answer.text.contains("and has handed over ingress. It takes "), "\(answer)")
         #expect(!cluster["n1"].holds(Cluster.address), "n1 must have released the address when the command returns")
       }
       #expect(try cluster.router(on: "n1").state == .backup)
