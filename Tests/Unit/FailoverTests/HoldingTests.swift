@@ -24,7 +24,7 @@ struct HoldingTests {
 
   @Test(
     "The lease is 3 s at least, and else ends before a peer takes over",
-    arguments: [(1, 3), (30, 3), (100, 3), (200, 5), (4095, 122)])
+    arguments: [(1, 3), (30, 3), (100, 3), (200, 5), (300, 8), (4095, 122)])
   func length(_ centiseconds: Int, _ seconds: Int) {
     #expect(configuration(every: centiseconds, isLeased: true).lease == .seconds(seconds))
   }
