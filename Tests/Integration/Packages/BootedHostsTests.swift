@@ -548,8 +548,10 @@ struct BootedHostsTests {
     #expect(!testbed["n1"].holds(Self.address))
     let left = try host.run("sh", "-c", "find / -xdev -name '*vipd*' -not -path '/proc/*' -not -path '/packages*'")
       .output
-    #expect(
-      left.split(separator: "\n").filter { !$0.hasPrefix("/tmp/") && !$0.hasPrefix("/var/log/") }.isEmpty, "\(left)")
+    // The host has the directories on the way to the shared stub, and the clone's may be named vipd.
+    let stub = try Programs.beside("stub")
+    let paths = left.split(separator: "\n").filter { !stub.hasPrefix("\($0)/") }
+    #expect(paths.allSatisfy { $0.hasPrefix("/tmp/") || $0.hasPrefix("/var/log/") }, "\(left)")
     #expect(try host.must("systemctl", "list-units", "--failed", "--plain", "--no-legend").contains("vipd") == false)
   }
 
