@@ -60,16 +60,8 @@ struct HAProxyTests {
       try await eventually(within: .seconds(30), "HAProxy has reloaded: \(proxy.log)") { exits() > before }
     }
 
-    func wait(for command: String, on host: String, toSay text: String) async throws {
-      var output = ""
-      try await eventually(within: .seconds(30), "\(command) says \(text), not \(output)") {
-        output = try reader.require("\(command) | cat", on: host)
-        return output.contains(text)
-      }
-    }
-
     func waitForResponse(_ text: String) async throws {
-      try await wait(for: "curl --silent --max-time 5 http://\(address)/", on: "laptop", toSay: text)
+      try await reader.wait(for: "curl --silent --max-time 5 http://\(address)/", on: "laptop", toSay: text)
     }
 
     /// The number of moves in the history, including the first election.
@@ -113,7 +105,7 @@ struct HAProxyTests {
       for start in ["tar ", "systemctl enable"] {
         try await pair.reader.type(#require(tutorial.commands.first { $0.text.hasPrefix(start) }), of: tutorial)
       }
-      try await pair.wait(for: "vipctl status", on: "web1", toSay: "OK, \(Self.address) is reachable from web2")
+      try await pair.reader.wait(for: "vipctl status", on: "web1", toSay: "OK, \(Self.address) is reachable from web2")
       try await pair.waitForResponse("web1")
       try await body(pair)
     }
@@ -122,7 +114,7 @@ struct HAProxyTests {
   @Test("Reloads move nothing, and a stop moves the address")
   func reloadsAndStop() async throws {
     try await withPair(following: recipe) { pair in
-      try await pair.wait(for: "vipctl check", on: "web2", toSay: "if no standby can connect to port 80, but")
+      try await pair.reader.wait(for: "vipctl check", on: "web2", toSay: "if no standby can connect to port 80, but")
       let before = try pair.moves()
       try #require(before > 0, "the history has the first election")
       for _ in 1...12 {
@@ -158,7 +150,7 @@ struct HAProxyTests {
       commands: recipe.commands.replacing(":8404", with: ""))
     try await withPair(following: shared) { pair in
       let crowd = try pair.connectCrowd()
-      try await pair.wait(for: "vipctl history", on: "web1", toSay: "http failed on web1")
+      try await pair.reader.wait(for: "vipctl history", on: "web1", toSay: "http failed on web1")
       withExtendedLifetime(crowd) {}
     }
   }

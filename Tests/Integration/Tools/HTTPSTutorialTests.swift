@@ -31,11 +31,11 @@ struct HTTPSTutorialTests {
       try pair.inject(.missingDocumentRoot, on: "web1")
       try await pair.start()
       try await pair.awaitResponse(from: "web2")
-      try await pair.wait(for: "vipctl status", on: "web2", toSay: "web1: http fails: HTTP status 404")
+      try await pair.reader.wait(for: "vipctl status", on: "web2", toSay: "web1: http fails: HTTP status 404")
 
       try pair.inject(.expiredCertificate, on: "web1")
       try pair.run("mv /var/www/gone \(NginxSites.documentRoot)", on: "web1")
-      try await pair.wait(for: "vipctl status", on: "web2", toSay: "certificate has expired")
+      try await pair.reader.wait(for: "vipctl status", on: "web2", toSay: "certificate has expired")
       #expect(try pair.run("vipctl drain || true", on: "web2").contains("web2 was not drained"))
 
       // Clients are served, and `verify: false` would let the address return to the expired certificate.
@@ -43,7 +43,7 @@ struct HTTPSTutorialTests {
       #expect(finding.fix.advice?.hasPrefix(Self.condition) == true)
       #expect(try pair.run("\(finding.fix.commands[0]) || true", on: "web1").contains("certificate has expired"))
       try NginxSites.use(.valid, on: pair.testbed["web1"])
-      try await pair.wait(for: finding.fix.commands[0], on: "web1", toSay: "< HTTP/1.1 200")
+      try await pair.reader.wait(for: finding.fix.commands[0], on: "web1", toSay: "< HTTP/1.1 200")
     }
   }
 
@@ -53,15 +53,15 @@ struct HTTPSTutorialTests {
       for node in pair.testbed.nodes { try NginxSites.use(.selfSigned, on: node) }
       try await pair.start()
       let advice = "\(Self.condition), set its `host` or `verify: false`"
-      try await pair.wait(for: "vipctl status", on: "web1", toSay: advice)
+      try await pair.reader.wait(for: "vipctl status", on: "web1", toSay: advice)
       try await pair.awaitResponse(from: "web1", options: "--insecure")
       try pair.run("systemctl stop nginx", on: "web1")
       try await pair.awaitResponse(from: "web2", options: "--insecure")
       // `verify` alone would move it too, but seconds later.
-      try await pair.wait(for: "vipctl history", on: "web2", toSay: "tcp failed on web1")
+      try await pair.reader.wait(for: "vipctl history", on: "web2", toSay: "tcp failed on web1")
 
       try pair.edit("s/host: www.example.com,/& verify: false,/")
-      try await pair.wait(for: "vipctl status", on: "web2", toSay: "has no ready standby")
+      try await pair.reader.wait(for: "vipctl status", on: "web2", toSay: "has no ready standby")
     }
   }
 
@@ -98,7 +98,7 @@ struct HTTPSTutorialTests {
 /// The tutorial's hosts, and their reader.
 private struct Pair {
   let testbed: Testbed
-  private let reader: PageReader
+  let reader: PageReader
 
   static func with(_ body: (Pair) async throws -> Void) async throws {
     try await Testbed.with(PageReader.Environment.nginx.layout) { testbed in
@@ -142,21 +142,13 @@ private struct Pair {
     try DoctorTestbed(testbed: testbed).examine(host, ["--listen", "0"]).findings
   }
 
-  func wait(for command: String, on host: String, toSay text: String) async throws {
-    var output = ""
-    try await eventually(within: .seconds(30), "\(command) says \(text), not \(output)") {
-      output = try run("\(command) | cat", on: host)
-      return output.contains(text)
-    }
-  }
-
   func awaitOK() async throws {
-    try await wait(for: "vipctl status", on: "web1", toSay: "OK, 192.168.20.10 is reachable from web2")
+    try await reader.wait(for: "vipctl status", on: "web1", toSay: "OK, 192.168.20.10 is reachable from web2")
   }
 
   /// Waits until a client gets the site from this host's application.
   func awaitResponse(from host: String, options: String = "") async throws {
     let request = "curl --silent --max-time 2 --connect-to ::192.168.20.10 \(options) https://www.example.com/"
-    try await wait(for: request, on: "laptop", toSay: host)
+    try await reader.wait(for: request, on: "laptop", toSay: host)
   }
 }

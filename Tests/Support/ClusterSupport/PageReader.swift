@@ -93,6 +93,15 @@ struct PageReader {
     return result.output
   }
 
+  /// Repeats a command until its output has this text. The command may fail meanwhile.
+  func wait(for command: String, on host: String, toSay text: String) async throws {
+    var output = ""
+    try await eventually(within: .seconds(30), "\(command) says \(text), not \(output)") {
+      output = try require("\(command) | cat", on: host)
+      return output.contains(text)
+    }
+  }
+
   /// The stub for `scp` only notes what to copy.
   private func deliverCopies(from host: String) throws {
     for line in try require("cat /run/copies; rm /run/copies", on: host).split(separator: "\n") {
