@@ -246,7 +246,7 @@ private struct HTTPOption {
 
   private static let anyCertificate = HTTPOption(
     setting: "verify: false",
-    comment: ["`verify: false` also accepts an expired certificate. Remove it if the hosts trust the one for `host`."])
+    comment: ["With `verify: false`, an expired certificate goes unnoticed. With `host`, you may not need that key."])
 
   private static let validCertificate = HTTPOption(comment: [
     "If the hosts do not trust the certificate's issuer, add `verify: false` beside `url`. Expiry then goes unnoticed."

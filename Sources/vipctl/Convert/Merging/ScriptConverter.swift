@@ -84,8 +84,8 @@ struct ScriptConverter {
     }
     if let line = texts.lazy.compactMap({ ScriptText($0).lineThatStopsKeepalived }).first {
       let neighbor = script.place.file == settings.mainFile ? "this file" : settings.mainFile
-      let inCopy = "in a copy of the directory of \(neighbor), over the script if it is there, and convert that copy"
-      let place = inspector.isOwn(settings.mainFile) ? inCopy : "beside \(neighbor), or over the script's copy"
+      let inCopy = "in a copy of the directory of \(neighbor), replacing any old version there; convert that copy"
+      let place = inspector.isOwn(settings.mainFile) ? inCopy : "beside \(neighbor), or edit the copied script"
       log.error(
         "\(line) cannot move the address under vipd (find the command that stops keepalived, replace it with `exit 1`, exit with 0 "
           + "while all is well, and save the result \(place); install it on each host when that host switches to vipd, and not before)",

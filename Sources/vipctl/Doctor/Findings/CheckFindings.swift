@@ -84,7 +84,7 @@ struct CheckFindings {
     var advice = "if this host serves that site, check \(direct.url) instead, with \(hostKey) beside `url`"
     if site.isSecure { advice += ", and `verify: false` if the hosts do not trust the certificate's issuer" }
     if check.statuses.contains(404...404) { advice += "; remove 404 from `status`" }
-    if direct.service != check.service { advice += "; give the virtual router's `verify` port \(site.service.port)" }
+    if direct.service != check.service { advice += "; use port \(site.service.port) in the virtual router's `verify`" }
     guard check.target == "/ping" else { return advice }
     return "if this is Traefik, keep the check, and start Traefik with --ping.entrypoint=web; otherwise, \(advice)"
   }

@@ -44,7 +44,7 @@ struct ServiceUnit {
     return mayWrite || mounts.contains(where: path.hasPrefix) || mayBeUnused
   }
 
-  /// Whether vipd may get this credential. An entry provides the names that begin like it. A specifier may be any text.
+  /// Whether vipd may get this credential. An entry provides names that begin like it. If `bySpecifier`, `%p` is any text.
   func mayProvide(credential name: String, bySpecifier: Bool = true) -> Bool {
     let keys = ["LoadCredential", "LoadCredentialEncrypted", "SetCredential", "SetCredentialEncrypted"]
     let entries = keys.flatMap(values) + values(of: "ImportCredential")
