@@ -146,7 +146,6 @@ private func many(_ count: Int) -> String {
       Case(
         clusterFile(routerKey: "preempt: [true]"),
         "13:14: error: 'preempt' must be 'true' or 'false', not a list"),
-      Case(clusterFile(routerKey: "preempt: rfc"), "13:14: error: 'preempt: rfc' no longer exists"),
       Case(
         clusterFile(routerKey: "checksum: rfc5798"),
         "13:15: error: 'checksum' must be 'auto' or 'rfc9568' or 'pseudo_header', not 'rfc5798'"),

@@ -94,14 +94,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
 
   private static let byte = Format.integer(1...255).map({ UInt8($0) }, back: { Int($0) })
 
-  private static let preemptionFormat = {
-    let words = Format<Preemption>.words(["true": .immediate, "false": .never])
-    return Format<Preemption>(
-      read: { node in
-        if node.text == "rfc" { throw node.error("'preempt: rfc' no longer exists", hint: "use 'true'") }
-        return try words.read(node)
-      }, write: words.write)
-  }()
+  private static let preemptionFormat = Format<Preemption>.words(["true": .immediate, "false": .never])
 
   /// A name in `track`. The weight is a placeholder, which `ClusterConfiguration.resolved` replaces.
   private static let trackerFormat = Format<TrackerName>.name()
