@@ -140,7 +140,6 @@ struct InheritedSetupTests {
     try await Cluster.with(ClusterFile(), services: false, daemons: false) { cluster in
       let clone = cluster["n2"]
       try clone.perform("hostname n1", "ip address flush dev eth0 scope global")
-      try clone.write(#"{"node":"n1"}"#, toRun: "vipd/state.json")
       try clone.spawn(Programs.beside("vipd"), ["--config", clone.write(cluster.fileText, toRun: "vipd.yaml")])
       try await Task.sleep(for: .seconds(2))
       try clone.perform("ip address add 10.0.10.32/24 dev eth0")
