@@ -23,7 +23,7 @@ public struct ControlConfirmation: Codable, Sendable, Hashable {
   public var message: String
   /// The names of the virtual routers that a move has chosen; nil for other commands.
   public var virtualRouters: [String]?
-  /// The warnings about the file that a reload has applied, one line each; nil for other commands, and from vipd 0.10.
+  /// The warnings about the file that a reload has applied, one line each; nil for other commands.
   public var warnings: [String]?
 
   public init(_ message: String, virtualRouters: [String]? = nil, warnings: [String]? = nil) {

@@ -21,7 +21,7 @@ struct ControlLimits: Sendable {
   var statusFreshness = TimeAmount.milliseconds(20)
   /// Maximum size of a request's header fields, in bytes.
   var headerSize = 16 << 10
-  /// Maximum size of a request's body, in bytes. No command uses a body yet.
+  /// Maximum size of a request's body, in bytes. No command uses a body.
   var bodySize = 16 << 10
   /// Maximum number of bytes that a connection may send. The largest request fits, even in chunks of one byte.
   var inputSize = 128 << 10

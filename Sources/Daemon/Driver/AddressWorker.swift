@@ -11,7 +11,7 @@ import VRRP
 /// Runs the `Reconciler` on a separate thread, and reads the kernel's links and addresses there.
 ///
 /// The kernel has one lock for all network changes. On a busy host, a program that holds it, such as one that starts a
-/// container, may itself wait for CPU time: renewing an address then took up to half a second. VRRP must not wait for
+/// container, may itself wait for CPU time: renewing an address can then take half a second. VRRP must not wait for
 /// that.
 actor AddressWorker {
   typealias Report = @Sendable (NodeEvent) -> Void

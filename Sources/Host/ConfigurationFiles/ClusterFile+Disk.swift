@@ -19,7 +19,7 @@ extension ClusterFile {
     return parse(bytes: try bytes(ofFileAt: path), fileName: fileName, localOnly: localOnly, programs: programs)
   }
 
-  /// A file's contents, for ``parse(bytes:fileName:managers:localOnly:)``.
+  /// A file's contents, for ``parse(bytes:fileName:localOnly:programs:)``.
   ///
   /// - Parameter examine: gets the file's status while it is open, so that no other file can have its inode number.
   public static func bytes(ofFileAt path: String, examine: (stat) -> Void = { _ in }) throws(UnreadableFile) -> [UInt8]

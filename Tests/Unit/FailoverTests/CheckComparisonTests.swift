@@ -135,10 +135,10 @@ struct CheckComparisonTests {
     #expect(RawHealth.polling(down: "web").isWorse(than: member) == isIgnored)
     #expect(RawHealth.polling(down: "web").isEqual(to: member) == (!isIgnored && weight == -60))
     member.toleratedFailures = nil
-    #expect(!RawHealth.polling(down: "web").isWorse(than: member), "beside vipd 0.10")
+    #expect(!RawHealth.polling(down: "web").isWorse(than: member), "the member has no polled trackers")
   }
 
-  @Test("This node's own tolerated failure does not hide a shared one, except beside vipd 0.10")
+  @Test("This node's own tolerated failure does not hide a shared one, unless the member has no polled trackers")
   func ownToleratedFailure() {
     let own = RawHealth.polling(down: "web", tolerating: "disk")
     var member = RawHealth.polling(tolerating: "web").report

@@ -65,7 +65,7 @@ public struct Hello: Sendable, Hashable {
     /// The weights of the checks whose latest run has failed, regardless of `rise` and `fall`; nil if the virtual
     /// router has no health checks on the sender.
     public var rawPenalty: UInt32?
-    /// Which of those failed runs the sender still tolerates; nil if it has no polled trackers, or runs vipd 0.10.
+    /// Which of those failed runs the sender still tolerates; nil if it has no polled trackers.
     public var toleratedFailures: ToleratedFailures?
     /// A number that identifies a request to rerun the receiver's health checks now; 0 if there is no request.
     public var recheckRequest: UInt32 = 0

@@ -71,6 +71,7 @@ public struct ReportStatus: Codable, Sendable, Hashable {
     enum CodingKeys: String, CodingKey {
       case name, state, problem, began, impact, addresses, checks, reachability
       case isInstalled = "installed"
+      // Other versions of vipctl read this key, so it differs from the property's name.
       case isPinned = "chosen"
       case effectivePriority = "effective_priority"
       case activeNode = "active_node"

@@ -86,6 +86,7 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,
       conflicts, problem, impact, settings, successor, trackers, checks, reachability, holders
+    // Other versions of vipctl read this key, so it differs from the property's name.
     case isPinned = "chosen"
     case isCutOff = "cut_off"
     case primaryTracker = "primary_tracker"

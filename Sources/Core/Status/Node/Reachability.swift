@@ -34,6 +34,7 @@ public struct Reachability: Codable, Sendable, Hashable {
   enum CodingKeys: String, CodingKey {
     case result, detail
     case hasSucceeded = "has_succeeded"
+    // Other versions of vipd and vipctl use this name, so it differs from the property's.
     case outageSurvey = "cross_check"
     case failedAddresses = "failed_addresses"
     case portSurvey = "port_survey"
@@ -54,7 +55,7 @@ public struct Reachability: Codable, Sendable, Hashable {
 }
 
 /// A ``PortSurvey`` that was made while a standby cannot connect to a virtual address. It distinguishes a broken holder
-/// from a broken standby. The formats keep its first name, `cross_check`.
+/// from a broken standby.
 public struct OutageSurvey: Codable, Sendable, Hashable {
   /// The nodes that accept connections to the same port on their own addresses.
   public var openNodes: [String]

@@ -45,7 +45,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   private enum CodingKeys: String, CodingKey {
     case name, kind, isUp, detail, isStopping, dynamicWeight, output, lastCheckDuration, lastCheckBegin
     case successes, failures, checks, timeouts, verdict, rejection
-    // The daemon and its helpers may be different versions.
+    // During an upgrade, the daemon and its helpers may differ in version, so no key may be renamed.
     case benignCause = "excuse"
   }
 

@@ -12,7 +12,8 @@ struct StarterFile {
   let traefikService: String?
   let keepsConnections: Bool
 
-  /// With 1 s, a busy service made the address flap. With 3 s, `verify` demoted a hung proxy before its check failed.
+  /// With 1 s, a busy service can make the address flap. With 3 s, `verify` can demote a hung proxy before its check
+  /// fails.
   fileprivate static let httpTimeout = "timeout: 2s"
 
   /// Two nodes cannot tell which of them has lost its IP connectivity, unless they check a third host.
