@@ -393,18 +393,14 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._recheckResponse = newValue}
   }
 
-  /// For display: the time since the sender entered its present role. It is sent even if it is 0.
+  /// For display: the time since the sender entered its present role.
   public var roleMilliseconds: UInt64 {
-    get {_storage._roleMilliseconds ?? 0}
+    get {_storage._roleMilliseconds}
     set {_uniqueStorage()._roleMilliseconds = newValue}
   }
-  /// Returns true if `roleMilliseconds` has been explicitly set.
-  public var hasRoleMilliseconds: Bool {_storage._roleMilliseconds != nil}
-  /// Clears the value of `roleMilliseconds`. Subsequent reads from it will return its default value.
-  public mutating func clearRoleMilliseconds() {_uniqueStorage()._roleMilliseconds = nil}
 
   /// Identifies the sender's polled trackers in this virtual router: the low 32 bits of the 64-bit FNV-1a hash of a line
-  /// "NAME WEIGHT\n" for each, sorted by name. Absent without polled trackers, and before vipd 0.11.
+  /// "NAME WEIGHT\n" for each, sorted by name. Absent without polled trackers.
   public var polledTrackers: UInt32 {
     get {_storage._polledTrackers ?? 0}
     set {_uniqueStorage()._polledTrackers = newValue}
@@ -1377,7 +1373,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     var _rawPenalty: UInt32? = nil
     var _recheckRequest: UInt32 = 0
     var _recheckResponse: UInt32 = 0
-    var _roleMilliseconds: UInt64? = nil
+    var _roleMilliseconds: UInt64 = 0
     var _polledTrackers: UInt32? = nil
     var _toleratedFailures: UInt32 = 0
 
@@ -1571,9 +1567,9 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       if _storage._recheckResponse != 0 {
         try visitor.visitSingularFixed32Field(value: _storage._recheckResponse, fieldNumber: 31)
       }
-      try { if let v = _storage._roleMilliseconds {
-        try visitor.visitSingularUInt64Field(value: v, fieldNumber: 32)
-      } }()
+      if _storage._roleMilliseconds != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._roleMilliseconds, fieldNumber: 32)
+      }
       try { if let v = _storage._polledTrackers {
         try visitor.visitSingularFixed32Field(value: v, fieldNumber: 33)
       } }()
@@ -2535,4 +2531,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 62a3dffb486659dc2ea8ad57c329ad348f7fe523d5b8641e540563fa37bb9ec0  peers.proto
+// SHA-256: 19ce9a22446db2ceb82acc294ae880830e056027be414f47d9f82d5f8a00e165  peers.proto
