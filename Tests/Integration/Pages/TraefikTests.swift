@@ -204,12 +204,10 @@ private struct Managers {
     try await awaitReturnToSwarm()
     try await awaitStatus(saying: "OK", "main swarm1")
     try await client.awaitService()
-    let losses = try await client.finish()
+    _ = try await client.finish()
+    // Traefik's random backoff can outlast the failback delay, and it responds with 404 until then. See Faults.md.
     let failures = client.failures.split(separator: "\n")
     #expect(failures.allSatisfy { $0.contains("404 page not found") }, "\(client.failures)\n\(logs)")
-    withKnownIssue("Traefik's random backoff can outlast the failback delay. See Faults.md.", isIntermittent: true) {
-      #expect(losses == ProxyClient.Losses())
-    }
   }
 
   /// Follows the recipe in HealthChecks.md, and drops the holder's VXLAN packets.
