@@ -320,7 +320,7 @@ extension NodeStatus {
   /// The status for TCP clients: without the addresses of clients, and without the output of the trackers' scripts.
   fileprivate var redacted: NodeStatus {
     var status = self
-    status.connections?.oldest = []
+    status.connections.oldest = []
     for index in trackers.indices { status.trackers[index].output = nil }
     return status
   }

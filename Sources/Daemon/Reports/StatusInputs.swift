@@ -79,7 +79,8 @@ struct StatusInputs: Sendable {
 
   var statistics: DaemonStatistics {
     DaemonStatistics(
-      pid: Int(getpid()), timerDelay: timerDelay, clock: clock, connections: setup.connections?.status,
+      pid: Int(getpid()), timerDelay: timerDelay, clock: clock,
+      connections: setup.connections?.status ?? ConnectionsStatus(),
       unexaminedPackets: Int(clamping: unexamined), droppedEnvelopes: droppedEnvelopes)
   }
 

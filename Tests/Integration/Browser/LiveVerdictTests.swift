@@ -126,7 +126,7 @@ struct LiveVerdictTests {
       try await ShopFixture.read(
         "fine", on: "web2", ["shop: OK", "10.0.10.39 healthy ingress web1"], probe: 0, cluster)
       try await cluster.wait(until: "all nodes have reported to web2") {
-        try cluster.status("web2").nodes?.allSatisfy(\.isAlive) == true
+        try cluster.status("web2").nodes.allSatisfy(\.isAlive)
       }
       try await body(cluster)
     }

@@ -94,7 +94,7 @@ struct DockerHostTests {
     try await withHosts { hosts in
       try await startCompose(on: hosts)
       try await eventually(within: DockerEngine.patience, "the standby has verified the address") {
-        try hosts.status("n1").summary?.addresses.first?.state == .reachable
+        try hosts.status("n1").summary.addresses.first?.state == .reachable
       }
       for command in ["up --detach --force-recreate web", "stop web", "rm --stop --force web", "down"] {
         let holder = try await expectMove(among: hosts, isPlanned: true) {

@@ -295,7 +295,7 @@ struct SwarmServiceTests {
     #expect(try HistoryEntry.decodeLines(history).count <= 2, "one holder, and one move at most: \(history)")
     // On a busy machine, two nodes may have held the address for a moment at the start.
     try await eventually(within: DockerEngine.patience, "no other host claims the address") {
-      (try? swarm.status("n1"))?.addressConflicts?.isEmpty == true
+      (try? swarm.status("n1"))?.addressConflicts.isEmpty == true
     }
   }
 

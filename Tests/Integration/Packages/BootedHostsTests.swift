@@ -126,7 +126,7 @@ struct BootedHostsTests {
       try host.must("vipctl", "init", "\(Self.address)/24", "--nodes", "n1=10.0.10.31", "--check", "script=/bin/true")
       try host.must("systemctl", "enable", "--now", "vipd")
       try await eventually(within: .seconds(60), "the address is healthy") {
-        try host.status().summary?.addresses.first?.state == .healthy
+        try host.status().summary.addresses.first?.state == .healthy
       }
       #expect(testbed.holders(of: Self.address).map(\.name) == ["n1"])
     }
@@ -339,7 +339,7 @@ struct BootedHostsTests {
       try await isActive(hosts[0])
       if count > 1 {
         try await eventually(within: .seconds(60), "a standby is ready") {
-          try hosts[0].status().summary?.addresses.first?.isReady == true
+          try hosts[0].status().summary.addresses.first?.isReady == true
         }
       }
       try await body(testbed, hosts, package)
@@ -484,11 +484,11 @@ struct BootedHostsTests {
 
   private func upgradeAfterEdit(_ host: BootedHost) throws {
     let pid = try host.unit("MainPID")
-    let digest = try host.status().configuration?.digest
+    let digest = try host.status().configuration.digest
     try host.must("sh", "-c", "cp /etc/vipd/vipd.yaml /tmp/old && sed -i 's/^cluster: /&edited-/' /etc/vipd/vipd.yaml")
     try host.must("sh", "-c", "dpkg --install /tmp/next.deb 2>&1 | grep 'has not been reloaded'")
     #expect(try host.unit("MainPID") == pid)
-    #expect(try host.status().configuration?.digest == digest)
+    #expect(try host.status().configuration.digest == digest)
     try host.must("cp", "/tmp/old", "/etc/vipd/vipd.yaml")
   }
 
@@ -498,7 +498,7 @@ struct BootedHostsTests {
     try host.must("sh", "-c", "dpkg --install /tmp/next.deb 2>&1 | grep 'can no longer open the cluster key'")
     #expect(try host.unit("MainPID") == pid)
     try await eventually(within: .seconds(60), "another node's status names the key") {
-      let problems = try peer.status().summary?.problems ?? []
+      let problems = try peer.status().summary.problems
       return problems.contains { $0.kind == .unreadableFile && $0.subject == "/etc/vipd/key" }
     }
     for command in [["doctor", "--listen", "0", "--json"], ["reload", "--dry-run"], ["reload"]] {

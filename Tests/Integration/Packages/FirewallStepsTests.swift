@@ -54,7 +54,7 @@ struct FirewallStepsTests {
       for firewall in Self.firewalls {
         try standby.must("sh", "-ec", firewall.start)
         try await eventually(within: .seconds(60), "\(firewall.program) drops VRRP") {
-          try standby.status().summary?.problems.map(\.kind) == [firewall.problem]
+          try standby.status().summary.problems.map(\.kind) == [firewall.problem]
         }
         let commands = try commandsOfInit(on: standby, nodes: 3)
         for (tutorial, nodes) in [("SwarmManagers", 3), ("Nginx", 2)] {

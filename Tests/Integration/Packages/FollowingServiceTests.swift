@@ -130,7 +130,7 @@ struct FollowingServiceTests {
 
   private func serves(_ host: BootedHost) async throws {
     try await wait(for: "the address and the service", on: host) {
-      try unitState(on: host) == "active" && host.state() == .active && host.status().hooks?.first?.isDone == true
+      try unitState(on: host) == "active" && host.state() == .active && host.status().hooks.first?.isDone == true
     }
   }
 

@@ -115,7 +115,7 @@ struct UpgradeTests {
   private func waitUntilSettled(_ hosts: [BootedHost]) async throws {
     for host in hosts {
       try await eventually(within: .seconds(60), "\(host.name) reports a reachable n1, and a ready successor") {
-        guard let address = try host.status().summary?.addresses.first else { return false }
+        guard let address = try host.status().summary.addresses.first else { return false }
         return address.holders == ["n1"] && address.state == .reachable && address.isReady
       }
     }

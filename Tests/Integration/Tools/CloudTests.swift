@@ -103,10 +103,10 @@ struct CloudTests {
   func hetzner() async throws {
     try await withCloud(["api.hetzner.cloud", "hooks.slack.com"]) { cluster, api in
       try await cluster.wait(until: "the other node knows of the failure") {
-        try cluster.status("web2").summary?.problems.contains { problem in
+        try cluster.status("web2").summary.problems.contains { problem in
           problem.kind == .failedHook && problem.severity == .critical
             && problem.text.contains("POST 10.0.3.1:8080: HTTP status 503: “cannot serve")
-        } == true
+        }
       }
       let pages = try ["/v1/status", "/metrics", "/healthz", "/v1/history"].map { try cluster["web1"].ask($0).text }
       #expect(pages[1].contains(/vipd_hooks_failing_seconds\{.*HTTP status 503/))

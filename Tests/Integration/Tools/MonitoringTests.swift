@@ -83,8 +83,8 @@ struct MonitoringTests {
       try await cluster.wait(until: "every node knows that n2 is next, and has heard the others") {
         try cluster.testbed.nodes.allSatisfy { node in
           let status = try cluster.status(node.name)
-          return status.peers.allSatisfy { $0.sendsHellos == true }
-            && status.summary?.addresses.allSatisfy(\.isReady) == true
+          return status.peers.allSatisfy(\.sendsHellos)
+            && status.summary.addresses.allSatisfy(\.isReady)
         }
       }
       let series = try cluster.testbed.nodes.flatMap { node in

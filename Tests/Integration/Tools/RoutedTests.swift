@@ -59,7 +59,7 @@ struct RoutedTests {
       }
       try await waitForAnswers(from: "web1")
       try await cluster.wait(until: "web2 is ready") {
-        try cluster.status("web1").summary?.addresses.first?.isReady == true
+        try cluster.status("web1").summary.addresses.first?.isReady == true
       }
       #expect(try cluster.status("web1").peers.map(\.carriers) == [["udp"]])
 
@@ -67,7 +67,7 @@ struct RoutedTests {
       try await waitForAnswers(from: "web2")
       try cluster["web1"].require(Programs.beside("vipctl"), ["resume"])
       try await cluster.wait(until: "web1 is ready") {
-        try cluster.status("web2").summary?.addresses.first?.isReady == true
+        try cluster.status("web2").summary.addresses.first?.isReady == true
       }
       try cluster["web2"].require(Programs.beside("vipctl"), ["move", "web1"])
       try await waitForAnswers(from: "web1")
@@ -76,7 +76,7 @@ struct RoutedTests {
       try await waitForAnswers(from: "web2")
       try cluster.start("web1")
       try await cluster.wait(until: "web1 is ready") {
-        try cluster.status("web1").summary?.addresses.first?.isReady == true
+        try cluster.status("web1").summary.addresses.first?.isReady == true
       }
       try cluster["web1"].require(Programs.beside("vipctl"), ["move", "web1"])
       try await waitForAnswers(from: "web1")

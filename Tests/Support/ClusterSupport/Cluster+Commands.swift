@@ -37,7 +37,7 @@ extension Cluster {
 
   /// A node sends its list before it updates its status.
   func waitForList(of count: Int, on node: String = "n1") async throws {
-    try await wait(until: "\(node) lists \(count) connections") { try status(node).connections?.open == count }
+    try await wait(until: "\(node) lists \(count) connections") { try status(node).connections.open == count }
   }
 
   func waitForNoRules(on node: String) async throws {
@@ -64,7 +64,7 @@ extension Cluster {
   func waitForProblems(_ kinds: [Problem.Kind], on node: String) async throws {
     var problems: [Problem]?
     try await wait(until: "\(node) reports \(kinds.map(\.rawValue)), not \(problems ?? [])") {
-      problems = try status(node).summary?.problems
+      problems = try status(node).summary.problems
       return problems?.map(\.kind) == kinds
     }
   }

@@ -84,7 +84,7 @@ extension Cluster {
 
   /// What `vipctl history` shows.
   func moves(on node: String) throws -> [HistoryEntry] {
-    try JSON.decode(TransitionRecord.self, from: self[node].ask("/v1/history").body).moves ?? []
+    try JSON.decode(TransitionRecord.self, from: self[node].ask("/v1/history").body).moves
   }
 
   /// The status of a virtual router. Without `family`, that of its first family.

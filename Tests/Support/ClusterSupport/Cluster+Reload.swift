@@ -20,7 +20,7 @@ extension Cluster {
       case .command: #expect(try node.run(Programs.beside("vipctl"), ["reload"]).status.isSuccess)
       }
       try await wait(until: "\(node.name) has applied the file") {
-        try timesApplied(on: node.name) > before && status(node.name).configuration?.rejected == nil
+        try timesApplied(on: node.name) > before && status(node.name).configuration.rejected == nil
       }
     }
   }

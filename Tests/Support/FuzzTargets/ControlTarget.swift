@@ -111,7 +111,14 @@ struct FittestDaemon: ControlSource {
   func status(with watch: ClusterWatch) async -> NodeStatus {
     let text = #"""
       {"cluster": "c", "node": "n", "version": "v", "uptime_seconds": 1, "virtual_routers": [], "trackers": [], "peers": [],
-       "health": {"healthy": true, "problems": []}, "unknown_senders": []}
+       "health": {"healthy": true, "problems": []}, "unknown_senders": [], "hooks": [], "nodes": [], "silences": [],
+       "address_conflicts": [], "pid": 1, "clock": {"steps": 0, "last_step_seconds": null, "since_last_step_seconds": null},
+       "summary": {"level": "ok", "verdict": "", "problems": [], "addresses": []},
+       "configuration": {"file": "f", "digest": "d", "loaded_seconds": 1},
+       "connections": {"open": 0, "old": 0, "oldest": [], "keeping": false, "old_elsewhere": {}, "abandoned": 0,
+                       "resets": 0, "ignored": []},
+       "timer_delay": {"timers": 0, "max_seconds": 0, "last_seconds": 0, "sum_seconds": 0, "buckets": []},
+       "strays": {"discarded": {}, "unexamined": 0, "malformed_claims": {}, "unsigned": 0}}
       """#
     do { return try JSON.decode(NodeStatus.self, from: text.utf8) } catch { fatalError("\(error)") }
   }

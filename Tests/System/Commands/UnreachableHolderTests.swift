@@ -18,7 +18,7 @@ struct UnreachableHolderTests {
         try await cluster.awaitStatus(
           on: node.name, saying: "CRITICAL", "n1 holds it and its checks pass, but port 80 times out from n2 and n3")
         #expect(try cluster.vipctl("probe", "--timeout", "60s", on: node.name).status == .exited(2))
-        #expect(try cluster.status(node.name).summary?.addresses.map(\.state) == [.unreachable])
+        #expect(try cluster.status(node.name).summary.addresses.map(\.state) == [.unreachable])
         let metrics = try node.ask("/metrics").text
         #expect(metrics.contains(#"state="unreachable"} 1"#) && metrics.contains(#"from="n2"} 0"#))
         #expect(metrics.contains(#"kind="unreachable",severity="critical""#))

@@ -19,11 +19,11 @@ struct VerdictTests {
     try await Cluster.with(file, on: .lan(nodes: 1), daemons: false) { cluster in
       try cluster.start("n1")
       try await cluster.wait(until: "vipd answers") { (try? cluster.status("n1")) != nil }
-      #expect(try cluster.status("n1").summary?.level == .starting)
+      #expect(try cluster.status("n1").summary.level == .starting)
       try await cluster.holder(is: "n1")
       let probe = try ShopFixture.vipctl("probe", on: "n1", cluster)
       #expect(probe.output.contains("UNKNOWN - system-test: 10.0.10.39 is not checked yet"), "\(probe)")
-      #expect(try cluster.status("n1").summary?.problems == [])
+      #expect(try cluster.status("n1").summary.problems == [])
       try cluster["n1"].write("", toRun: "go")
       try await ShopFixture.read("started", on: "n1", ["OK, 10.0.10.39 passes its checks"], probe: 0, cluster)
     }
@@ -44,7 +44,7 @@ struct VerdictTests {
         var alerts: [Substring] = []
         try await cluster.wait(until: "\(node) reports one problem, not \(alerts)") {
           alerts = try cluster[node].ask("/metrics").text.split(separator: "\n").filter { $0.hasPrefix("vipd_problem") }
-          return try cluster.status(node).summary?.problems.map(\.text) == [expected] && alerts.count == 1
+          return try cluster.status(node).summary.problems.map(\.text) == [expected] && alerts.count == 1
             && alerts[0].contains("advertisements do not reach web2 and web3")
         }
       }

@@ -203,7 +203,7 @@ struct FitnessTests {
       #expect(try cluster["n1"].run("cat", ["/run/heard"]).output == "", "the address moved while the first hook ran")
       try cluster["n1"].write("", toRun: "go-on")
       try await cluster.wait(until: "the hook has run for the newest role") {
-        try cluster.status("n1").hooks?.first?.isDone == true
+        try cluster.status("n1").hooks.first?.isDone == true
       }
       let heard = try cluster["n1"].run("cat", ["/run/heard"]).output.split(separator: "\n")
       #expect(heard.last?.hasPrefix("backup x {") == true)

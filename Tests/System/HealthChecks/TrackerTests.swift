@@ -325,7 +325,7 @@ struct ScriptTests {
       if let lines { _ = try script(name, lines, mode: mode, on: cluster["n1"]) }
       try cluster.start("n1")
       try await cluster.wait(until: "the check has run") {
-        try cluster.tracker("check", on: "n1").pending != true
+        try !cluster.tracker("check", on: "n1").pending
       }
       let tracker = try cluster.tracker("check", on: "n1")
       #expect(!tracker.up)

@@ -50,7 +50,7 @@ struct DrainTests {
       try cluster["n1"].startProcess(named: "dockerd")
       try await cluster.wait(until: "n1 holds the address, and has heard the others") {
         try cluster.router(on: "n1").state == .active
-          && cluster.status("n1").peers.allSatisfy { $0.sendsHellos == true }
+          && cluster.status("n1").peers.allSatisfy(\.sendsHellos)
       }
       let refusal = try command("drain", on: "n1", cluster)
       #expect(
@@ -72,7 +72,7 @@ struct DrainTests {
     try await Cluster.with(ClusterFile(interval: "1s").keepingConnections) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "n2 has heard the others") {
-        try cluster.status("n2").peers.allSatisfy { $0.sendsHellos == true }
+        try cluster.status("n2").peers.allSatisfy(\.sendsHellos)
       }
       try await cluster.expectMove(to: "n3", losesNothing: true) {
         let answer = try command("move?to=n3&only=\(Cluster.address)", on: "n2", cluster)

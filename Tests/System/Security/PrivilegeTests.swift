@@ -47,7 +47,7 @@ struct PrivilegeTests {
       let daemon = try cluster.start("n1")
       try await cluster.wait(until: "n1 is Active, and its script has run") {
         try cluster.router(on: "n1").state == .active && cluster.tracker("report", on: "n1").up
-          && cluster.tracker("docker", on: "n1").pending == false
+          && !cluster.tracker("docker", on: "n1").pending
       }
 
       // Read on this machine, because the daemon's files in /proc belong to root.

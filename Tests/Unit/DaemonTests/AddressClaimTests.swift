@@ -36,12 +36,12 @@ import VRRP
         }
     }
     harness.host.claim([claim(), claim()])
-    try await eventually("reported") { await harness.runningNode.status().addressConflicts?.first?.claims == 2 }
+    try await eventually("reported") { await harness.runningNode.status().addressConflicts.first?.claims == 2 }
     let status = await harness.runningNode.status()
     #expect(status.health.problems.map(\.sentence) == [Self.words])
     // Any host on the network can claim an address, so claims must not make a node unhealthy.
     #expect(status.health.isHealthy == true)
-    let conflict = try #require(status.addressConflicts?.first)
+    let conflict = try #require(status.addressConflicts.first)
     #expect(
       conflict.address == "10.0.0.1" && conflict.hardwareAddress == "02:00:00:00:00:09" && conflict.interface == "eth0")
     let labels = #"{address="10.0.0.1",hardware_address="02:00:00:00:00:09",interface="eth0"}"#
@@ -65,7 +65,7 @@ import VRRP
       harness.host.clearCalls()
       harness.host.claim([claim(to: "10.0.0.9")])
       try await eventually("read") { harness.host.claimsWaiting == 0 }
-      return await harness.runningNode.status().addressConflicts?.isEmpty == false
+      return await !harness.runningNode.status().addressConflicts.isEmpty
     }
     try await eventually("announced again") { harness.host.calls.contains(.frame(on: 2)) }
     let words =
@@ -109,11 +109,11 @@ import VRRP
       ReceivedFrame(bytes: [], interfaceIndex: 2), claim(),
     ])
     try await eventually("the last one is counted") {
-      await harness.runningNode.status().addressConflicts?.first?.claims == 1
+      await harness.runningNode.status().addressConflicts.first?.claims == 1
     }
-    #expect(await harness.runningNode.status().addressConflicts?.count == 1)
+    #expect(await harness.runningNode.status().addressConflicts.count == 1)
     let status = await harness.runningNode.status()
-    #expect(status.strays?.malformedClaims == ["length": 2])
+    #expect(status.strays.malformedClaims == ["length": 2])
     #expect(PrometheusMetrics.text(for: status).contains("vipd_malformed_claims_total{reason=\"length\"} 2\n"))
     await harness.end()
   }
@@ -126,7 +126,7 @@ import VRRP
     try await eventually("reception stops and resumes") {
       harness.host.watched.map(\.isEmpty) == [false, true, false]
     }
-    #expect(await harness.runningNode.status().addressConflicts?.first?.claims == AddressClaims.maxPerSecond)
+    #expect(await harness.runningNode.status().addressConflicts.first?.claims == AddressClaims.maxPerSecond)
     await harness.end()
   }
 

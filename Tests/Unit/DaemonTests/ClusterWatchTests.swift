@@ -128,6 +128,6 @@ final class ClusterWatchTests {
     #expect(known.roles[0].activeNode == nil && known.roles[0].began == nil)
     #expect(known.health.problems.map(\.text) == Array(repeating: String(repeating: "x", count: 199) + "…", count: 16))
     let record = daemon.history.log.record
-    #expect(record.others?.map(\.message) == ["transition 1"])
+    #expect(record.others.map(\.message) == ["transition 1"])
   }
 }

@@ -31,6 +31,15 @@ import Testing
         # HELP vipd_configuration_last_reload_successful Whether the last reload succeeded.
         # TYPE vipd_configuration_last_reload_successful gauge
         vipd_configuration_last_reload_successful 1
+        # HELP vipd_connections With `connections: keep`: client connections that this node serves.
+        # TYPE vipd_connections gauge
+        vipd_connections 0
+        # HELP vipd_old_connections With `keep`: connections to addresses that this node no longer holds.
+        # TYPE vipd_old_connections gauge
+        vipd_old_connections 0
+        # HELP vipd_connections_reset_total Lost connections that this node has reset.
+        # TYPE vipd_connections_reset_total counter
+        vipd_connections_reset_total 0
         # HELP vipd_timer_delay_seconds How late the VRRP thread's timers fired.
         # TYPE vipd_timer_delay_seconds histogram
         vipd_timer_delay_seconds_bucket{le="0.0001"} 7
@@ -41,6 +50,12 @@ import Testing
         # HELP vipd_timer_delay_max_seconds Longest delay of a timer since vipd started.
         # TYPE vipd_timer_delay_max_seconds gauge
         vipd_timer_delay_max_seconds 0.002
+        # HELP vipd_unexamined_packets_total Packets dropped unread, because there were too many.
+        # TYPE vipd_unexamined_packets_total counter
+        vipd_unexamined_packets_total 0
+        # HELP vipd_unsigned_messages_total Messages between nodes that failed authentication; a few are normal after a node starts.
+        # TYPE vipd_unsigned_messages_total counter
+        vipd_unsigned_messages_total 0
         # HELP vipd_virtual_router_state 1 for the state that the virtual router is in, 0 for the others.
         # TYPE vipd_virtual_router_state gauge
         vipd_virtual_router_state{\(router),state="initialize"} 0
@@ -159,11 +174,16 @@ import Testing
   /// A node without virtual routers has only these metrics. There is no heading without a sample.
   @Test func leaveOutWhatIsNotThere() {
     let status = NodeStatus(
-      cluster: "c", node: "n", version: "v", uptime: .zero, virtualRouters: [], trackers: [], peers: [])
+      cluster: "c", node: "n", version: "v", uptime: .zero, virtualRouters: [], trackers: [], peers: [],
+      summary: ClusterSummary(problems: [], addresses: []),
+      configuration: ConfigurationStatus(file: "f", digest: "d", loaded: .zero), pid: 1)
     let headings = PrometheusMetrics.text(for: status).matches(of: /# TYPE (\w+)/).map { String($0.output.1) }
     #expect(
       headings == [
-        "vipd_build_info", "vipd_uptime_seconds", "vipd_drained", "vipd_healthy",
+        "vipd_build_info", "vipd_uptime_seconds", "vipd_drained", "vipd_healthy", "vipd_configuration_info",
+        "vipd_configuration_age_seconds", "vipd_configuration_last_reload_successful", "vipd_connections",
+        "vipd_old_connections", "vipd_connections_reset_total", "vipd_timer_delay_seconds",
+        "vipd_timer_delay_max_seconds", "vipd_unexamined_packets_total", "vipd_unsigned_messages_total",
         "vipd_unknown_senders",
       ])
   }

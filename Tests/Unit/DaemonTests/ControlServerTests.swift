@@ -35,8 +35,7 @@ import TextOutput
     status.health.problems = [Problem(.tracker, message), Problem(.tracker, String(message.dropLast()))]
     status.trackers[0].output = "hunter"
     status.hooks = [HookStatus("ingress", role: "active", .init(failure: message), since: .zero)]
-    status.connections = ConnectionsStatus()
-    status.connections?.oldest = [.init(client: "hunter:1", server: "10.0.10.39:80", age: .zero)]
+    status.connections.oldest = [.init(client: "hunter:1", server: "10.0.10.39:80", age: .zero)]
     let daemon = FakeDaemon(status)
     let event = ControlEvent(kind: .transition, message: message)
     daemon.history.add(HistoryEntry(event))

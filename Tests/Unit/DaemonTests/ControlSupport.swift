@@ -127,9 +127,9 @@ extension NodeStatus {
         activeRouter: HolderStatus(node: "swarm1", address: "10.0.10.31", priority: 80),
         addresses: [VirtualAddressStatus(address: "10.0.10.39/24", installed: true)], transitions: 1,
         advertisementsSent: 5, advertisementsReceived: 0, discarded: ["ttl": 2, "checksum": 0],
-        adjustments: [PriorityAdjustment(tracker: "docker", amount: -120)], announcementsSent: 3,
-        addressesLost: 2, conflicts: 1,
-        oneWayLinks: [OneWayLinkStatus(from: "swarm1", to: "swarm2")])
+        adjustments: [PriorityAdjustment(tracker: "docker", amount: -120)], interval: .seconds(1),
+        protocolVersion: 3, announcementsSent: 3, addressesLost: 2, conflicts: 1,
+        oneWayLinks: [OneWayLinkStatus(from: "swarm1", to: "swarm2")], checks: .failing)
     ],
     trackers: [
       TrackerStatus(
@@ -142,11 +142,13 @@ extension NodeStatus {
         node: "swarm3", address: "10.0.10.33", lastHeard: .milliseconds(400), checksum: "rfc9568", protocolVersion: 3,
         interval: .seconds(2), mismatches: ["ingress: swarm3 (10.0.10.33) advertises every 2s, …"]),
     ],
+    summary: ClusterSummary(problems: [], addresses: []),
     health: NodeHealth(isHealthy: true, problems: []),
     configuration: ConfigurationStatus(file: "/etc/vipd/vipd.yaml", digest: "a1b2", loaded: .seconds(12)),
     timerDelay: TimerDelayStatus(
       timers: 9, maximum: .milliseconds(2), last: .zero, sum: 0.005,
-      buckets: [.init(within: 0.0001, timers: 7), .init(within: 1, timers: 9)]))
+      buckets: [.init(within: 0.0001, timers: 7), .init(within: 1, timers: 9)]),
+    pid: 811)
 }
 
 /// A directory that is deleted with the last reference to it.

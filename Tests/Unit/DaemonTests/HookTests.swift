@@ -63,7 +63,7 @@ struct HookTests {
     let harness = try Harness(Harness.clusterFile(interval: "40s", keys: keys))
     func reaches(_ role: String) async throws {
       try await eventually("the hooks have run for \(role)") {
-        await harness.runningNode.status().hooks?.contains { $0.role == role && $0.isDone } == true
+        await harness.runningNode.status().hooks.contains { $0.role == role && $0.isDone }
       }
     }
     try await reaches("backup")
@@ -148,12 +148,12 @@ struct HookTests {
     harness.hear(from: "10.0.0.2", priority: priority(250))
     try await eventually("the addresses have left and returned") {
       let status = await harness.runningNode.status()
-      return status.virtualRouters[0].transitions >= before + 2 && status.hooks?.first?.role == "active"
+      return status.virtualRouters[0].transitions >= before + 2 && status.hooks.first?.role == "active"
     }
 
     close(open("\(listener.directory)/go", O_CREAT | O_CLOEXEC, 0o644))
-    try await eventually("the script has run again") { await harness.runningNode.status().hooks?.first?.isDone == true }
-    #expect(await harness.runningNode.status().hooks?.first?.warning == nil)
+    try await eventually("the script has run again") { await harness.runningNode.status().hooks.first?.isDone == true }
+    #expect(await harness.runningNode.status().hooks.first?.warning == nil)
     try await harness.endAndWait()
   }
 
@@ -175,7 +175,7 @@ struct HookTests {
     let roles = SavedHookRoles(time: Instant.now() + timeUntilExit, roles: ["ingress": .backup])
     let state = SavedState(boot: kind == "boot" ? "earlier" : BootIdentifier.current, hookRoles: roles)
     let harness = try Harness(Harness.clusterFile(interval: "40s", keys: keys), storage: DiskWithState(state: state))
-    try await eventually("the hooks are done") { await harness.runningNode.status().hooks?.first?.isDone == true }
+    try await eventually("the hooks are done") { await harness.runningNode.status().hooks.first?.isDone == true }
     let heard = listener.heard.split(separator: "\n").map(String.init)
     #expect(heard.sorted() == scripts)
     #expect(await harness.runningNode.savedState.hookRoles == nil, "after a crash, all scripts must run again")
@@ -203,7 +203,7 @@ struct HookTests {
     let keys = ["notify: {run: [\(listener.program)], when: [backup]}", "timeout: 100ms"]
     let harness = try Harness(Harness.clusterFile(interval: "40s", keys: keys))
     try await eventually("the status warns") {
-      await harness.runningNode.status().hooks?.first?.warning?.contains("timed out after 100ms") == true
+      await harness.runningNode.status().hooks.first?.warning?.contains("timed out after 100ms") == true
     }
     try await harness.endAndWait()
   }

@@ -129,7 +129,7 @@ import VRRP
       interfaceIndex: 2)
     harness.host.reject(runt)
     let status = await harness.runningNode.status()
-    #expect(status.strays?.discarded["length"] == 1)
+    #expect(status.strays.discarded["length"] == 1)
     let router = try #require(status.virtualRouters.first)
     #expect(router.discarded["ttl"] == 1 && router.discarded["peer"] == 1)
     #expect(router.advertisementsReceived == 0 && router.activeRouter == nil)

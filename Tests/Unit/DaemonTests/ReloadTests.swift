@@ -48,7 +48,7 @@ import VRRP
     #expect(failure.error.contains("interval"))
     let status = await harness.runningNode.status()
     #expect(status.virtualRouters.first?.state == .active)
-    #expect(status.configuration?.rejected?.replacing(/[“”]/, with: "") == failure.error)
+    #expect(status.configuration.rejected?.replacing(/[“”]/, with: "") == failure.error)
     #expect(status.virtualRouters.first?.transitions == 2)
     await harness.end()
   }

@@ -15,29 +15,41 @@ import TextOutput
         priority: 200, effectivePriority: 200, reason: "highest priority",
         activeRouter: HolderStatus(node: "swarm1", address: "10.0.10.31", priority: 200),
         addresses: [VirtualAddressStatus(address: "10.0.10.39/24", installed: true)], transitions: 1,
-        advertisementsSent: 5, advertisementsReceived: 0, discarded: ["ttl": 0, "checksum": 0])
+        advertisementsSent: 5, advertisementsReceived: 0, discarded: ["ttl": 0, "checksum": 0], interval: .seconds(1),
+        protocolVersion: 3, checks: .passing)
     ],
     trackers: [
       TrackerStatus(name: "docker", kind: "process", up: true, weight: -120, since: .seconds(12), detail: "pid 812")
     ],
-    peers: [PeerStatus(node: "swarm2", address: "10.0.10.32", lastHeard: nil)])
+    peers: [PeerStatus(node: "swarm2", address: "10.0.10.32", lastHeard: nil)],
+    summary: ClusterSummary(problems: [], addresses: []),
+    configuration: ConfigurationStatus(file: "/etc/vipd/vipd.yaml", digest: "a1b2", loaded: .seconds(3)),
+    timerDelay: TimerDelayStatus(buckets: []), pid: 811)
 
   @Test func writesThePromisedKeys() throws {
     let text = try JSON.line(Self.promised)
     #expect(
       text == """
-        {"cluster":"swarm-prod","health":{"healthy":true,"problems":[]},"node":"swarm1",\
+        {"address_conflicts":[],"clock":{"last_step_seconds":null,"since_last_step_seconds":null,"steps":0},\
+        "cluster":"swarm-prod","configuration":{"digest":"a1b2","file":"/etc/vipd/vipd.yaml","loaded_seconds":3},\
+        "connections":{"abandoned":0,"ignored":[],"keeping":false,"old":0,"old_elsewhere":{},"oldest":[],"open":0,\
+        "resets":0},\
+        "health":{"healthy":true,"problems":[]},"hooks":[],"node":"swarm1","nodes":[],\
         "peers":[{"address":"10.0.10.32","interval_seconds":null,"last_heard_seconds":null,"mismatches":[],\
-        "node":"swarm2"}],\
-        "trackers":[{"detail":"pid 812","duration_seconds":null,"kind":"process","name":"docker","since_seconds":12,\
-        "up":true,"weight":-120}],\
+        "node":"swarm2","sends_hellos":false}],\
+        "pid":811,"silences":[],"strays":{"discarded":{},"malformed_claims":{},"unexamined":0,"unsigned":0},\
+        "summary":{"addresses":[],"level":"ok","problems":[],"verdict":"there is no virtual address"},\
+        "timer_delay":{"buckets":[],"last_seconds":0,"max_seconds":0,"sum_seconds":0,"timers":0},\
+        "trackers":[{"detail":"pid 812","duration_seconds":null,"kind":"process","name":"docker","pending":false,\
+        "since_seconds":12,"up":true,"weight":-120}],\
         "unknown_senders":[],"uptime_seconds":12.3,"version":"0.1.0",\
         "virtual_routers":[{"active_router":{"address":"10.0.10.31","node":"swarm1","priority":200},\
         "addresses":[{"address":"10.0.10.39/24","installed":true}],"addresses_lost":0,"adjustments":[],\
-        "advertisements_received":0,"advertisements_sent":5,"announcements_sent":0,"conflicts":0,\
-        "discarded":{"checksum":0,"ttl":0},"effective_priority":200,"family":"ipv4",\
-        "interface":"eth0","interval_seconds":null,"name":"ingress","priority":200,"reason":"highest priority",\
-        "since_seconds":4.2,"state":"active","transitions":1,"vrid":12}]}
+        "advertisements_received":0,"advertisements_sent":5,"announcements_sent":0,"checks":"passing","conflicts":0,\
+        "discarded":{"checksum":0,"ttl":0},"effective_priority":200,"family":"ipv4","holders":[],\
+        "interface":"eth0","interval_seconds":1,"name":"ingress","one_way_links":[],"priority":200,\
+        "protocol_version":3,"reason":"highest priority","settings":[],"since_seconds":4.2,"state":"active",\
+        "transitions":1,"vrid":12}]}
         """)
   }
 
@@ -59,16 +71,9 @@ import TextOutput
     }
     func nullKeys(of object: [String: AnyValue?]) -> Set<String> { Set(object.filter { $0.value == nil }.keys) }
     let lists = try JSON.decode(Lists.self, from: JSON.line(status).utf8)
-    #expect(nullKeys(of: lists.virtualRouters[0]) == ["active_router", "interface", "interval_seconds"])
+    #expect(nullKeys(of: lists.virtualRouters[0]) == ["active_router", "interface"])
     #expect(nullKeys(of: lists.trackers[0]) == ["duration_seconds", "weight"])
     #expect(nullKeys(of: lists.peers[0]) == ["interval_seconds", "last_heard_seconds"])
-  }
-
-  @Test("A tracker in a node's report lacks the key that only vipd 0.10 still sends")
-  func trackerKeys() throws {
-    let tracker = try JSON.decode(
-      ReportStatus.Tracker.self, from: #"{"name":"proxy","never_passed":false,"up":true}"#.utf8)
-    #expect(try JSON.line(tracker) == #"{"name":"proxy","up":true}"#)
   }
 
   @Test func readsWhatItWrites() throws {
@@ -77,42 +82,29 @@ import TextOutput
     status.virtualRouters[0].adjustments = [PriorityAdjustment(tracker: "docker", amount: -120)]
     status.virtualRouters[0].activeRouter = nil
     status.health = NodeHealth(isHealthy: false, problems: [Problem(.tracker, "docker is down")])
-    status.configuration = ConfigurationStatus(file: "/etc/vipd/vipd.yaml", digest: "a1b2", loaded: .seconds(3))
     status.timerDelay = TimerDelayStatus(timers: 8, maximum: .milliseconds(2), last: .zero)
-    status.pid = 812
     status.peers[0].lastHeard = .milliseconds(400)
     #expect(try JSON.decode(NodeStatus.self, from: JSON.document(status).utf8) == status)
   }
 
-  /// The keys that every daemon sends, and some that a newer one may add.
-  @Test func readsNewerDaemons() throws {
-    let text = """
-      {"cluster": "c", "node": "n", "version": "9", "uptime_seconds": 1, "drained": {"by": "admin"},
-       "health": {"healthy": false, "problems": [], "new": 1}, "unknown_senders": [],
-       "virtual_routers": [
-        {"name": "v", "family": "ipv6", "vrid": 1, "interface": null, "state": "initialize", "since_seconds": 0.5,
-         "priority": 1, "effective_priority": 1, "reason": "r", "active_router": null, "interval_seconds": 1,
-         "addresses": [{"address": "fe80::1/64", "installed": false, "new": 1}], "adjustments": [],
-         "transitions": 0, "advertisements_sent": 0, "advertisements_received": 0, "announcements_sent": 0,
-         "addresses_lost": 0, "conflicts": 0, "discarded": {"new_reason": 4}}],
-       "trackers": [],
-       "peers": [{"node": "p", "address": "a", "last_heard_seconds": null, "interval_seconds": null, "mismatches": []}]}
-      """
-    let status = try JSON.decode(NodeStatus.self, from: text.utf8)
-    #expect(status.virtualRouters[0].state == .initialize)
-    #expect(status.virtualRouters[0].activeRouter == nil)
-    #expect(status.virtualRouters[0].interface == nil)
-    #expect(status.virtualRouters[0].since == .milliseconds(500))
-    #expect(status.virtualRouters[0].discarded == ["new_reason": 4])
-    #expect(status.peers[0].lastHeard == nil)
-    #expect(!status.health.isHealthy)
+  @Test("Keys and reasons that a newer daemon adds do not prevent decoding")
+  func readsNewerDaemons() throws {
+    let text = try JSON.line(Self.promised)
+      .replacing(#""node":"#, with: #""new":{"by":"admin"},"node":"#)
+      .replacing(#""ttl":0"#, with: #""new_reason":4,"ttl":0"#)
+    var expected = Self.promised
+    expected.virtualRouters[0].since = .milliseconds(4_200)
+    expected.virtualRouters[0].discarded["new_reason"] = 4
+    #expect(text.contains(#""new":"#))
+    #expect(try JSON.decode(NodeStatus.self, from: text.utf8) == expected)
   }
 
   @Test("An invalid number of seconds is rejected", arguments: ["1e300", "-1e13", "\"soon\"", "true", "1e999"])
   func refusesTimesThatAreNone(text: String) throws {
     func peer(_ time: String) throws -> PeerStatus {
       let json = """
-        {"node": "p", "address": "a", "last_heard_seconds": \(time), "interval_seconds": null, "mismatches": []}
+        {"node": "p", "address": "a", "last_heard_seconds": \(time), "interval_seconds": null, "mismatches": [],
+         "sends_hellos": false}
         """
       return try JSON.decode(PeerStatus.self, from: json.utf8)
     }

@@ -21,7 +21,7 @@ extension NodeStatus {
           VirtualAddressStatus(address: "203.0.113.9/28", installed: true, interface: "eth1"),
         ],
         transitions: 1, advertisementsSent: 252, advertisementsReceived: 0, discarded: ["ttl": 0, "checksum": 0],
-        adjustments: [])
+        adjustments: [], interval: .seconds(1), protocolVersion: 3, checks: .passing)
     ],
     trackers: [
       TrackerStatus(name: "docker", kind: "process", up: true, weight: -120, since: .seconds(252), detail: "pid 812"),
@@ -33,6 +33,7 @@ extension NodeStatus {
       PeerStatus(node: "swarm2", address: "10.0.10.32", lastHeard: nil),
       PeerStatus(node: "swarm3", address: "10.0.10.33", lastHeard: .seconds(201), priority: 0),
     ],
+    summary: ClusterSummary(problems: [], addresses: []),
     health: NodeHealth(isHealthy: true),
     configuration: ConfigurationStatus(file: "/etc/vipd/vipd.yaml", digest: "a1b2c3", loaded: .seconds(252)), pid: 811)
 
@@ -84,7 +85,8 @@ extension NodeStatus {
             problem: "cannot be added: operation not permitted (needs CAP_NET_ADMIN)"),
         ],
         transitions: 1, advertisementsSent: 9, advertisementsReceived: 0, discarded: [:],
-        adjustments: [PriorityAdjustment(tracker: "docker", amount: 10)]))
+        adjustments: [PriorityAdjustment(tracker: "docker", amount: 10)], interval: .seconds(1), protocolVersion: 3,
+        checks: .failing))
     status.trackers[1] = TrackerStatus(
       name: "proxy", kind: "script", up: false, weight: 0, since: .seconds(61), detail: "exit status 1",
       output: "curl: (7) Failed to connect to 127.0.0.1 port 443\u{1b}[2J after 0 ms: Couldn't connect to server")
@@ -97,7 +99,7 @@ extension NodeStatus {
         ),
         Problem(.blocked, "ingress: fd10::39/64 is not installed"), Problem(.tracker, "proxy fails: exit status 1"),
       ])
-    status.configuration?.rejected = """
+    status.configuration.rejected = """
       vipd.yaml:3:5: unknown key "nods"; did you mean "nodes"?
       vipd.yaml:9:1: no addresses
       """
@@ -108,7 +110,7 @@ extension NodeStatus {
   static let nothingHeard: NodeStatus = {
     var status = fine
     status.uptime = .milliseconds(1_200)
-    status.configuration = nil
+    status.configuration.loaded = status.uptime
     status.virtualRouters[0].state = .backup
     status.virtualRouters[0].since = .milliseconds(1_190)
     status.virtualRouters[0].reason = "waiting for Active_Down_Interval to pass without an advertisement"
@@ -131,7 +133,7 @@ extension NodeStatus {
     var local = LocalState.alone(named: node)
     local.uptime = uptime
     local.report.health = health
-    local.file.rejected = configuration?.rejected
+    local.file.rejected = configuration.rejected
     local.nodeNames += peers.map(\.node)
     local.peers = peers.compactMap { peer in IPAddress(peer.address).map { PeerState(name: peer.node, address: $0) } }
     for name in virtualRouters.map(\.name).uniqued { local.add(virtualRouters.filter { $0.name == name }) }

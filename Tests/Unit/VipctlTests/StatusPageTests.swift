@@ -161,7 +161,7 @@ import TextOutput
         ADDRESS     NAME     ON       SINCE  NEXT
         10.0.10.39  ingress  unknown  –      unknown
 
-        swarm1: vipd 0.1.0, up 1.2 s
+        swarm1: vipd 0.1.0, up 1.2 s; /etc/vipd/vipd.yaml loaded 1.2 s ago
 
         VIRTUAL ROUTER  STATE   SINCE   HOLDER         PRIORITY
         ingress         backup  1.19 s  no node known  200
@@ -244,7 +244,7 @@ import TextOutput
     status.trackers[1].output = evil
     status.trackers[1].detail = evil
     status.peers[0].node = evil
-    status.configuration?.rejected = evil
+    status.configuration.rejected = evil
     let text =
       Self.page(status) + ProbeResult(status.summarized).line
       + EventLine(ControlEvent(time: evil, kind: .address, message: evil))
@@ -290,7 +290,7 @@ import TextOutput
     warned.health = NodeHealth(
       isHealthy: true, problems: [Problem(.blocked, "ingress: swarm2 advertises other addresses")])
     var refused = NodeStatus.fine
-    refused.configuration?.rejected = "vipd.yaml:1:1: empty"
+    refused.configuration.rejected = "vipd.yaml:1:1: empty"
     let cases: [(NodeStatus, Int32)] = [
       (.fine, 0), (warned, 1), (refused, 1), (.failedOver, 1), (.interfaceMissing, 2), (.nothingHeard, 3),
     ]

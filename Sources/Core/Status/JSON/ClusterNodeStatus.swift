@@ -27,7 +27,7 @@ public struct ClusterNodeStatus: Codable, Sendable, Hashable {
 /// What a node says about itself.
 public struct ReportStatus: Codable, Sendable, Hashable {
   public let version: String
-  public let digest: String?
+  public let digest: String
   public let health: NodeHealth
   public let isDrained: Bool
   /// True if the node's vipd was stopped; otherwise the key is omitted.
@@ -65,7 +65,7 @@ public struct ReportStatus: Codable, Sendable, Hashable {
     public let isPinned: Bool
     public let addresses: [String]
     public let isInstalled: Bool
-    public let checks: CheckSummary?
+    public let checks: CheckSummary
     public let reachability: Reachability?
 
     enum CodingKeys: String, CodingKey {

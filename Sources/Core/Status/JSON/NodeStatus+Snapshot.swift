@@ -14,15 +14,15 @@ import VRRP
 public struct DaemonStatistics: Sendable {
   let pid: Int
   let timerDelay: TimerDelayStatus
-  let clock: ClockStatus?
-  let connections: ConnectionsStatus?
+  let clock: ClockStatus
+  let connections: ConnectionsStatus
   /// The number of packets that the kernel's filter has rejected without keeping a sample.
   let unexaminedPackets: Int
   let droppedEnvelopes: Int
 
   public init(
-    pid: Int, timerDelay: TimerDelayStatus = .none, clock: ClockStatus? = nil, connections: ConnectionsStatus? = nil,
-    unexaminedPackets: Int = 0, droppedEnvelopes: Int = 0
+    pid: Int, timerDelay: TimerDelayStatus = .none, clock: ClockStatus = .none,
+    connections: ConnectionsStatus = ConnectionsStatus(), unexaminedPackets: Int = 0, droppedEnvelopes: Int = 0
   ) {
     self.pid = pid
     self.timerDelay = timerDelay

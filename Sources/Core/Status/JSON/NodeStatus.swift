@@ -2,7 +2,7 @@
 // document. vipd draws no conclusions from it: those come from `NodeReport` and `LocalState`.
 //
 // vipctl and vipd can have different versions: `--url` asks another host. So unknown keys are ignored, and keys that
-// are added after a release must be optional.
+// are added after a release must be optional. A default value is not enough, because decoding still requires the key.
 
 import TextOutput
 
@@ -19,37 +19,37 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var trackers: [TrackerStatus]
   public var peers: [PeerStatus]
   /// One entry for each virtual router that has hooks on this node.
-  public var hooks: [HookStatus]?
-  public var connections: ConnectionsStatus?
+  public var hooks: [HookStatus] = []
+  public var connections: ConnectionsStatus = ConnectionsStatus()
 
-  /// This node's own addresses in the cluster file.
+  /// This node's own addresses in the cluster file; nil if the file does not name this node.
   public var addresses: [String]?
   /// All nodes of the cluster file, in its order, as they report themselves.
-  public var nodes: [ClusterNodeStatus]?
+  public var nodes: [ClusterNodeStatus] = []
   /// Whether something is wrong in the cluster, and where each address is.
-  public var summary: ClusterSummary?
+  public var summary: ClusterSummary
   /// The silences of the last week, for each virtual router that has had any.
-  public var silences: [Silences]?
+  public var silences: [Silences] = []
   /// Whether this node can hold its addresses, and its problems. `GET /healthz` returns the same.
   public var health = NodeHealth(isHealthy: true)
-  public var configuration: ConfigurationStatus?
+  public var configuration: ConfigurationStatus
   /// How late the VRRP thread's timers fire.
-  public var timerDelay: TimerDelayStatus?
-  public var pid: Int?
+  public var timerDelay: TimerDelayStatus = .none
+  public var pid: Int
   /// How advertisements are signed: `enforce, key 1`; nil if the cluster file has no keys.
   public var signing: String?
   /// The fingerprint of the cluster key with which this node encrypts its envelopes; nil if it has no key.
   public var fingerprint: String?
   /// VRRP packets that belong to no virtual router of this node.
-  public var strays: StrayStatus?
+  public var strays: StrayStatus = StrayStatus()
   /// Other hosts that claim an address of this node.
-  public var addressConflicts: [AddressConflictStatus]?
+  public var addressConflicts: [AddressConflictStatus] = []
   /// Senders in this node's multicast groups that are not in the cluster file.
   public var unknownSenders: [UnknownSenderStatus] = []
   /// Set while this node is drained.
   public var drain: DrainStatus?
   /// How often and by how much the host's clock was stepped.
-  public var clock: ClockStatus?
+  public var clock: ClockStatus = .none
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
@@ -160,15 +160,15 @@ public struct DrainStatus: Codable, Sendable, Hashable {
 /// Packets of VRRP's protocol number that belong to no virtual router of this node.
 public struct StrayStatus: Codable, Sendable, Hashable {
   /// Number of packets that were read, by the reason for discarding them.
-  public var discarded: [String: Int]
+  public var discarded: [String: Int] = [:]
   /// Number of packets that were dropped unread, because there were too many. Most were rejected by the kernel's
   /// filter.
-  public var unexamined: Int
+  public var unexamined: Int = 0
   /// Number of invalid ARP messages and neighbor advertisements that seemed to claim an address of this node, by
   /// defect.
-  public var malformedClaims: [String: Int]
+  public var malformedClaims: [String: Int] = [:]
   /// Number of envelopes that failed authentication. A few are normal after a node has started.
-  public var unsigned: Int?
+  public var unsigned: Int = 0
 
   enum CodingKeys: String, CodingKey {
     case discarded, unexamined, unsigned
@@ -210,6 +210,9 @@ extension ConfigurationStatus {
 }
 
 extension ClockStatus {
+  /// The status of a clock that was never stepped.
+  public static let none: ClockStatus = ClockStatus(steps: 0)
+
   public init(_ steps: Int, last: Duration?, since: Duration?) {
     self.init(steps: steps, lastStep: last, sinceLastStep: since)
   }

@@ -16,7 +16,7 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
   public var detail: String
 
   /// Whether there is no result yet. Then `up` is only an assumption.
-  public var pending: Bool?
+  public var pending: Bool = false
   /// Whether the check passes only on a database's primary.
   public var primary: Bool?
   /// Set if the tracker is down only because the Swarm runs its service on other nodes.
@@ -49,7 +49,7 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   /// Time since the peer's last advertisement; nil (null in JSON) if there was none. A Backup Router sends none.
   @OptionalSeconds public var lastHeard: Duration?
   /// Whether a hello of the peer has arrived since vipd started. Only vipd sends them.
-  public var sendsHellos: Bool?
+  public var sendsHellos: Bool = false
   /// Whether the peer's hellos arrive now.
   public var isAlive: Bool?
   /// Whether the peer's vipd or its kernel replies; nil if the peer is silent and behind a router, where it cannot be
@@ -113,5 +113,5 @@ public struct UnknownSenderStatus: Codable, Sendable, Hashable {
 
 extension TrackerStatus {
   /// Whether the tracker is down, and an admin should do something about that.
-  public var isFailing: Bool { !up && pending != true && primary != true && elsewhere != true }
+  public var isFailing: Bool { !up && !pending && primary != true && elsewhere != true }
 }

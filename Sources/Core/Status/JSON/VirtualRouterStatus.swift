@@ -50,9 +50,9 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   /// The adjustments between `priority` and `effectivePriority`.
   public var adjustments: [PriorityAdjustment] = []
   /// The time between advertisements: Advertisement_Interval in RFC 9568.
-  @OptionalSeconds public var interval: Duration? = nil
+  @Seconds public var interval: Duration
   /// The VRRP version: 2 or 3.
-  public var protocolVersion: Int?
+  public var protocolVersion: Int
   /// Number of gratuitous ARPs or unsolicited neighbor advertisements sent.
   public var announcementsSent = 0
   /// How often another program removed addresses while this node held them.
@@ -68,20 +68,21 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   /// Whether this host has no network for the virtual router.
   public var isCutOff: Bool?
   /// One-way links that this node has detected.
-  public var oneWayLinks: [OneWayLinkStatus]?
+  public var oneWayLinks: [OneWayLinkStatus] = []
   /// The settings that differ from the defaults, as in the cluster file: `preempt: false`.
-  public var settings: [String]?
+  public var settings: [String] = []
   /// The tracker that passes only on a database's primary; nil if the addresses follow none.
   public var primaryTracker: String?
   /// The successor that the holder has named; nil if there is none.
   public var successor: String?
-  /// The names of the virtual router's trackers, including those that run only on other nodes.
+  /// The names of the virtual router's trackers, including those that run only on other nodes; nil while a
+  /// reload removes the virtual router.
   public var trackers: [String]?
-  public var checks: CheckSummary?
+  public var checks: CheckSummary
   /// What this node sees of the addresses from outside; nil without `verify`.
   public var reachability: Reachability?
   /// The nodes that hold the addresses, as the election knows them: usually one.
-  public var holders: [String]?
+  public var holders: [String] = []
 
   enum CodingKeys: String, CodingKey {
     case name, family, vrid, interface, state, priority, reason, addresses, transitions, discarded, adjustments,

@@ -11,13 +11,13 @@ public enum PrometheusMetrics {
   public static func text(for status: NodeStatus) -> String {
     var page = MetricsPage()
     addDaemon(status, to: &page)
-    if let counts = status.strays { addStrays(counts, to: &page) }
+    addStrays(status.strays, to: &page)
     addVirtualRouters(status.virtualRouters, to: &page)
     addTrackers(status.trackers, to: &page)
-    addHooks(status.hooks ?? [], to: &page)
+    addHooks(status.hooks, to: &page)
     addPeers(status.peers, to: &page)
     page.add("unknown_senders", "Multicast routers that are not in the cluster file.", status.unknownSenders.count)
-    addAddressConflicts(status.addressConflicts ?? [], to: &page)
+    addAddressConflicts(status.addressConflicts, to: &page)
     addProblems(status, to: &page)
     addAddresses(status, to: &page)
     addSilences(status, to: &page)
@@ -32,24 +32,21 @@ public enum PrometheusMetrics {
     page.add("uptime_seconds", "Time since the daemon started.", status.uptime)
     page.add("drained", "Whether this node is drained.", status.drain != nil)
     page.add("healthy", "Whether this node can hold all its addresses.", status.health.isHealthy)
-    if let configuration = status.configuration {
-      page.add(
-        "configuration_info", "Always 1; the current cluster file and its digest are in the labels.", 1,
-        ["file": configuration.file, "digest": configuration.digest])
-      page.add("configuration_age_seconds", "Time since the cluster file was applied.", configuration.loaded)
-      page.add(
-        "configuration_last_reload_successful", "Whether the last reload succeeded.", configuration.rejected == nil)
-    }
-    if let connections = status.connections {
-      page.add("connections", "With `connections: keep`: client connections that this node serves.", connections.open)
-      page.add(
-        "old_connections", "With `keep`: connections to addresses that this node no longer holds.", connections.old)
-      page.add("connections_reset_total", "Lost connections that this node has reset.", connections.resets)
-    }
-    if let delay = status.timerDelay {
-      page.addHistogram("timer_delay_seconds", "How late the VRRP thread's timers fired.", of: delay)
-      page.add("timer_delay_max_seconds", "Longest delay of a timer since vipd started.", delay.maximum)
-    }
+    let configuration = status.configuration
+    page.add(
+      "configuration_info", "Always 1; the current cluster file and its digest are in the labels.", 1,
+      ["file": configuration.file, "digest": configuration.digest])
+    page.add("configuration_age_seconds", "Time since the cluster file was applied.", configuration.loaded)
+    page.add(
+      "configuration_last_reload_successful", "Whether the last reload succeeded.", configuration.rejected == nil)
+    let connections = status.connections
+    page.add("connections", "With `connections: keep`: client connections that this node serves.", connections.open)
+    page.add(
+      "old_connections", "With `keep`: connections to addresses that this node no longer holds.", connections.old)
+    page.add("connections_reset_total", "Lost connections that this node has reset.", connections.resets)
+    let delay = status.timerDelay
+    page.addHistogram("timer_delay_seconds", "How late the VRRP thread's timers fired.", of: delay)
+    page.add("timer_delay_max_seconds", "Longest delay of a timer since vipd started.", delay.maximum)
   }
 
   private static func addStrays(_ strays: StrayStatus, to page: inout MetricsPage) {
@@ -64,7 +61,7 @@ public enum PrometheusMetrics {
     page.add(
       "unsigned_messages_total",
       "Messages between nodes that failed authentication; a few are normal after a node starts.",
-      strays.unsigned ?? 0)
+      strays.unsigned)
   }
 
   private static func sortedByKey<Value>(_ values: [String: Value]) -> [(key: String, value: Value)] {
@@ -76,10 +73,10 @@ public enum PrometheusMetrics {
   }
 
   private static func addProblems(_ status: NodeStatus, to page: inout MetricsPage) {
-    let addresses = status.summary?.addresses ?? []
+    let addresses = status.summary.addresses
     // Label each problem with its headline, not its full text. Every change in the text would start a new series, which
     // restarts the alert's timer.
-    let distinct = (status.summary?.problems ?? []).map { full in
+    let distinct = status.summary.problems.map { full in
       Problem(
         full.kind, severity: full.severity, node: full.node, virtualRouter: full.virtualRouter, address: full.address,
         full.headline(among: addresses))
@@ -95,7 +92,7 @@ public enum PrometheusMetrics {
   }
 
   private static func addAddresses(_ status: NodeStatus, to page: inout MetricsPage) {
-    let addresses = status.summary?.addresses ?? []
+    let addresses = status.summary.addresses
     let named = MetricSeries(addresses) { address in
       ["cluster": status.cluster, "virtual_router": address.virtualRouter, "address": address.addresses.first ?? ""]
     }
@@ -122,7 +119,7 @@ public enum PrometheusMetrics {
 
   private static func addSilences(_ status: NodeStatus, to page: inout MetricsPage) {
     let routers = MetricSeries(status.virtualRouters.map(\.name).uniqued, labels: { ["virtual_router": $0] })
-    func silences(of name: String) -> Silences? { status.silences?.first { $0.virtualRouter == name } }
+    func silences(of name: String) -> Silences? { status.silences.first { $0.virtualRouter == name } }
     page.add("silences", "Pauses in the last week that were long enough for a takeover.", routers) { name in
       silences(of: name)?.count ?? 0
     }
@@ -132,7 +129,7 @@ public enum PrometheusMetrics {
   }
 
   private static func addNodes(_ status: NodeStatus, to page: inout MetricsPage) {
-    let nodes = MetricSeries((status.nodes ?? []).filter { $0.node != status.node }, labels: { ["peer": $0.node] })
+    let nodes = MetricSeries(status.nodes.filter { $0.node != status.node }, labels: { ["peer": $0.node] })
     page.add(
       "node_last_report_seconds", "Time since the node sent or confirmed its report; absent if it sent none.", nodes,
       value: \.lastReport)
@@ -192,7 +189,7 @@ public enum PrometheusMetrics {
     page.add(
       "virtual_router_advertisements_received_total", "Advertisements received and accepted.", all,
       value: \.advertisementsReceived)
-    let links = all.split(by: { $0.oneWayLinks ?? [] }, labels: { ["from": $0.from, "to": $0.to] })
+    let links = all.split(by: \.oneWayLinks, labels: { ["from": $0.from, "to": $0.to] })
     page.add("virtual_router_one_way_link", "1 if advertisements from one Active Router do not reach another.", links)
     page.add("virtual_router_conflicts_total", "Split brains: another router was Active too.", all, value: \.conflicts)
     page.add(
@@ -233,7 +230,7 @@ public enum PrometheusMetrics {
   private static func addPeers(_ peers: [PeerStatus], to page: inout MetricsPage) {
     let all = MetricSeries(peers, labels: { ["peer": $0.node, "address": $0.address] })
     page.add("peer_heard", "Whether an advertisement or a hello from the peer was ever received.", all) { peer in
-      peer.lastHeard != nil || peer.sendsHellos == true
+      peer.lastHeard != nil || peer.sendsHellos
     }
     func dialects(of peer: PeerStatus) -> [(version: String, checksum: String)] {
       guard let version = peer.protocolVersion else { return [] }

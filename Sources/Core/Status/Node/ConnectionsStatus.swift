@@ -115,9 +115,8 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   }
 
   /// Why connections were given up, if a reload since the status `last` explains it.
-  public func fileCause(since last: ConnectionsStatus?) -> String? {
-    let ignoredBefore = last?.ignored ?? []
-    let ignoresMore = ignored.contains { !ignoredBefore.contains($0) }
+  public func fileCause(since last: ConnectionsStatus) -> String? {
+    let ignoresMore = ignored.contains { !last.ignored.contains($0) }
     return ignoresMore ? "the new cluster file does not keep them" : nil
   }
 

@@ -35,7 +35,7 @@ struct ControlClient: Sendable {
 
   /// The last move within an hour; nil if there was none, or if the request fails.
   func lastMove() async -> HistoryEntry? {
-    guard let move = try? await history().moves?.last(where: \.isMove),
+    guard let move = try? await history().moves.last(where: \.isMove),
       let time = Duration(timestamp: move.time)
     else { return nil }
     return Duration.wallClock - time < Self.maxAgeOfLastMove ? move : nil

@@ -57,7 +57,7 @@ struct DoctorCommand: AsyncParsableCommand {
     let namedPath = config ?? ClusterFile.standardPath
     let namedFile = Self.read(namedPath)
     let (status, daemonFindings) = await requestStatus(socketOfFile: try? namedFile.get().outcome.controlSocket)
-    let path = config ?? status?.configuration?.file ?? namedPath
+    let path = config ?? status?.configuration.file ?? namedPath
     // A pipe can be read only once.
     let file = path == namedPath ? namedFile : Self.read(path)
     var findings = daemonFindings + (await examine(file, at: path, status))

@@ -58,7 +58,7 @@ struct DrainCommand: AsyncParsableCommand {
       send: { try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil) },
       hints: \.resumeHintsForSuccessors)
     let before = try await request.run(from: status).before
-    let moved = before.clusterSummary.addresses.filter { $0.holders.contains(before.node) }
+    let moved = before.summary.addresses.filter { $0.holders.contains(before.node) }
     let remedy = "run `vipctl resume` on \(before.node) to end the drain"
     try await NewHolderCheck(client: daemon.client, moved: moved, remedy: remedy, outlastsDemotion: true).run()
     // Verifying takes seconds, in which another admin may have resumed this node.
@@ -71,7 +71,7 @@ struct DrainCommand: AsyncParsableCommand {
 
   /// Throws if a successor cannot forward the packets of this node's old connections.
   private func requireForwarding(in before: NodeStatus) throws {
-    let summary = before.clusterSummary
+    let summary = before.summary
     let successors = summary.addresses.filter { $0.holders == [before.node] }.map(\.next)
     for problem in summary.problems
     where successors.contains(problem.node) && problem.kind == .connections {
@@ -114,15 +114,13 @@ struct DrainCommand: AsyncParsableCommand {
   /// - Throws: If connections were lost or cannot be kept, or if this node holds an address again.
   private func oldConnections(after before: NodeStatus) async throws -> ConnectionsStatus? {
     let status = try await daemon.client.status()
-    guard let connections = status.connections else {
-      throw failure("vipd \(status.version): does not report its connections")
-    }
+    let connections = status.connections
     try requireNoAddress(in: status)
     if connections.isKeeping { return connections }
     if let problem = connections.problem { throw failure("\(problem); \(ConnectionsStatus.consequence)") }
     // Connections that still count as open, not as old, mean that the status does not reflect the move yet.
     if connections.open > 0 { return connections }
-    let lost = connections.abandoned - (before.connections?.abandoned ?? 0)
+    let lost = connections.abandoned - before.connections.abandoned
     guard lost <= 0 else {
       let cause =
         connections.fileCause(since: before.connections)
@@ -166,7 +164,7 @@ struct ResumeCommand: AsyncParsableCommand {
     Terminal.write(printable(try await daemon.client.resume()) + "\n")
     // The command has succeeded, so a failure to add a hint must not change its exit status.
     guard let status = try? await daemon.client.status() else { return }
-    for node in status.clusterSummary.problems.compactMap(\.node).uniqued where node != status.node {
+    for node in status.summary.problems.compactMap(\.node).uniqued where node != status.node {
       if let hint = status.resumeHint(for: node) { Terminal.write(hint + "\n") }
     }
   }
@@ -175,8 +173,8 @@ struct ResumeCommand: AsyncParsableCommand {
 extension NodeStatus {
   /// What to run on the drained or demoted nodes, if an address that this node holds has no ready successor.
   fileprivate var resumeHintsForSuccessors: [String] {
-    let exposed = clusterSummary.addresses.filter { $0.holders.contains(node) && !$0.isReady }
-    let obstacles = clusterSummary.problems.filter { problem in
+    let exposed = summary.addresses.filter { $0.holders.contains(node) && !$0.isReady }
+    let obstacles = summary.problems.filter { problem in
       switch problem.kind {
       case .drainedNode: !exposed.isEmpty
       case .demoted: exposed.contains { $0.virtualRouter == problem.virtualRouter }
@@ -189,7 +187,7 @@ extension NodeStatus {
   /// What to run on a node that is drained or demoted; nil if it is neither. Only the nodes' reports tell those states
   /// from a failed check, so the daemon's own refusals cannot.
   func resumeHint(for node: String) -> String? {
-    let problems = clusterSummary.problems.filter { $0.node == node }
+    let problems = summary.problems.filter { $0.node == node }
     let command = "run `vipctl resume` on \(node)"
     if let drain = problems.first(where: { $0.kind == .drainedNode }) {
       let repair = problems.contains { $0.kind == .demoted } ? "it is also demoted, so repair it first; " : ""

@@ -33,21 +33,21 @@ struct HistoryCommand: AsyncParsableCommand {
     let record = try await daemon.client.history()
     let status = try await daemon.client.status()
     if details {
-      let transitions = (record.transitions + (record.others ?? [])).sorted { $0.time < $1.time }
+      let transitions = (record.transitions + record.others).sorted { $0.time < $1.time }
       for event in transitions.suffix(limit ?? transitions.count) {
         Terminal.write(try EventLine(event).output(asJSON: json, color.style))
       }
     } else {
-      let moves = ((record.moves ?? []) + (record.outages ?? [])).sorted { $0.time < $1.time }
+      let moves = (record.moves + record.outages).sorted { $0.time < $1.time }
       let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
       Terminal.write(json ? try page.json : page.text(width: Terminal.outputWidth, color.style))
     }
     // The summary leaves out the clocks of silent nodes, but their entries are still here.
-    for node in status.nodes ?? [] {
+    for node in status.nodes {
       guard let seconds = node.clockError else { continue }
       Terminal.report(printable(Problem(clockError: seconds, of: node.node).description))
     }
-    if record.transitions.isEmpty, (record.moves ?? []).isEmpty {
+    if record.transitions.isEmpty, record.moves.isEmpty {
       Terminal.report("no address has moved yet")
     }
   }

@@ -42,14 +42,14 @@ struct MoveCommand: AsyncParsableCommand {
       hints: { status in [status.resumeHint(for: node)].compactMap(\.self) })
     let (confirmation, before) = try await request.run(from: daemon.client.status())
     let chosen = confirmation.virtualRouters ?? []
-    let moved = before.clusterSummary.addresses.filter { chosen.contains($0.virtualRouter) && $0.holders != [node] }
+    let moved = before.summary.addresses.filter { chosen.contains($0.virtualRouter) && $0.holders != [node] }
     try await NewHolderCheck(client: daemon.client, moved: moved, remedy: "move it to another node").run()
     try await requireOnTarget(chosen)
   }
 
   /// Throws if an address has left the target again, so that `vipctl move NODE && reboot` does not reboot its holder.
   private func requireOnTarget(_ routers: [String]) async throws {
-    let present = try await daemon.client.status().clusterSummary.addresses
+    let present = try await daemon.client.status().summary.addresses
     for address in present where routers.contains(address.virtualRouter) && !address.holders.contains(node) {
       let holder = address.holders.first ?? "no node"
       throw CommandFailure(

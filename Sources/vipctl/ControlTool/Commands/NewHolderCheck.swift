@@ -24,12 +24,12 @@ struct NewHolderCheck {
     let names = moved.filter { $0.outsideView != nil }.map(\.virtualRouter)
     guard !names.isEmpty else { return }
     let end = ContinuousClock.now + Self.timeout
-    let oldDemotions = try await demotions(in: client.status().clusterSummary)
+    let oldDemotions = try await demotions(in: client.status().summary)
     var summary: ClusterSummary
     var addresses: [AddressSummary]
     repeat {
       try await Task.sleep(for: Self.pollInterval)
-      summary = try await client.status().clusterSummary
+      summary = try await client.status().summary
       // The addresses leave a demoted node, so the results that follow would be about another holder.
       if let demotion = demotions(in: summary).first(where: { !oldDemotions.contains($0) }) {
         throw CommandFailure(

@@ -53,9 +53,9 @@ extension DaemonOptions {
     let deadline = ContinuousClock.now + Self.maxSettlingTime
     while true {
       let status = try await client.status()
-      let lacksReports = (status.nodes ?? []).contains { !$0.isAlive }
+      let lacksReports = status.nodes.contains { !$0.isAlive }
       let awaitsReports = lacksReports && status.uptime < Self.timeForFirstReports
-      let summary = status.clusterSummary
+      let summary = status.summary
       let warnsBeforeFirstCheck = summary.level == .warning && summary.addresses.contains { $0.state == .starting }
       let isStarting = summary.level == .starting || warnsBeforeFirstCheck || awaitsReports
       guard isStarting, ContinuousClock.now < deadline else { return status }

@@ -19,9 +19,7 @@ struct DetailsPage {
 
   private var about: String {
     var about = "\(status.node): vipd \(status.version), up \(status.uptime.inWords)"
-    if let configuration = status.configuration {
-      about += "; \(configuration.file) loaded \(configuration.loaded.inWords) ago"
-    }
+    about += "; \(status.configuration.file) loaded \(status.configuration.loaded.inWords) ago"
     if let fingerprint = status.fingerprint { about += "; key \(fingerprint)" }
     if let signing = status.signing { about += "; signing: \(signing)" }
     return style.paragraph(about, .dim, width: width)
@@ -30,10 +28,10 @@ struct DetailsPage {
   /// Every node, what it holds, and what it would take over. Empty if the cluster file does not have this node, or no
   /// other one.
   private var nodes: String {
-    guard let nodes = status.nodes, nodes.count > 1 else { return "" }
+    guard status.nodes.count > 1 else { return "" }
     var table = TextTable("NODE", "HEALTH", "HOLDS", "NEXT FOR")
-    for node in nodes {
-      let next = status.clusterSummary.addresses.filter { $0.next == node.node }
+    for node in status.nodes {
+      let next = status.summary.addresses.filter { $0.next == node.node }
       let nextFor = next.map { address in address.virtualRouter + (address.isReady ? "" : " (not ready)") }
       let isReady = next.allSatisfy(\.isReady)
       table.addRow(
@@ -97,7 +95,7 @@ struct DetailsPage {
   }
 
   private func addHooks(of group: RouterGroup, to table: inout TextTable) {
-    for hooks in status.hooks ?? [] where hooks.virtualRouter == group.members[0].name {
+    for hooks in status.hooks where hooks.virtualRouter == group.members[0].name {
       let progress = hooks.failure ?? (hooks.isDone ? "done" : "running for \(hooks.since.inWords)")
       table.addNote("hooks, as \(hooks.role): \(progress)", hooks.failure == nil ? .plain : .bad)
     }
@@ -105,7 +103,7 @@ struct DetailsPage {
 
   private func addProtocolDetails(of group: RouterGroup, to table: inout TextTable) {
     let place = group.interfaces.isEmpty ? "no interface" : group.interfaces.joined(separator: ", ")
-    let settings = group.members[0].settings ?? []
+    let settings = group.members[0].settings
     table.addNote((["VRID \(group.vrid), \(group.families) on \(place)"] + settings).joined(separator: "; "), .dim)
     if !group.discarded.isEmpty {
       let counts = group.discarded.map { "\($0.count) \($0.reason)" }.joined(separator: ", ")
@@ -155,7 +153,7 @@ struct DetailsPage {
   }
 
   private func state(of tracker: TrackerStatus) -> TextTable.Cell {
-    if tracker.pending == true { return .init("pending", .dim) }
+    if tracker.pending { return .init("pending", .dim) }
     if tracker.primary == true { return .init(tracker.up ? "primary" : "replica") }
     return tracker.up ? .init("up", .good) : .init("DOWN", .bad)
   }
@@ -189,7 +187,7 @@ struct DetailsPage {
 
   private func signing(of peer: PeerStatus) -> String {
     if let key = peer.key { return "signs with key \(key)" }
-    let wasHeard = peer.lastHeard != nil || peer.sendsHellos == true
+    let wasHeard = peer.lastHeard != nil || peer.sendsHellos
     return wasHeard ? "does not sign" : "unknown whether it signs"
   }
 

@@ -13,7 +13,7 @@ struct OverviewPage {
 
   /// The page, which ends with a newline.
   var text: String {
-    let layout = AddressEntries(status.clusterSummary, routers: status.virtualRouters)
+    let layout = AddressEntries(status.summary, routers: status.virtualRouters)
     let parts = [
       heading(with: layout.general), table(of: layout.entries), unverified, pins, reasonsToWait,
       oldConnections, lastMoveLine,
@@ -22,7 +22,7 @@ struct OverviewPage {
   }
 
   private func heading(with problems: [Problem]) -> String {
-    let summary = status.clusterSummary
+    let summary = status.summary
     let verdict = "\(status.cluster): \(summary.firstLine)"
     let viewer = printable("  (as \(status.node) sees it)")
     let gap = verdict.displayWidth + viewer.displayWidth > width ? "\n" : ""
@@ -48,7 +48,7 @@ struct OverviewPage {
 
   /// A paragraph about the addresses that `vipctl move` has pinned to a node.
   private var pins: String {
-    let pinned = status.clusterSummary.addresses.filter(\.isPinned)
+    let pinned = status.summary.addresses.filter(\.isPinned)
     return paragraphs(pinned.map { ($0.title, $0.holders.inWords) }) { addresses, holder in
       "an admin keeps \(addresses) on \(holder), until `vipctl resume` there"
     }
@@ -56,7 +56,7 @@ struct OverviewPage {
 
   /// Why an address is not called reachable, although the file has `verify`.
   private var unverified: String {
-    let facts = status.clusterSummary.addresses.compactMap { address -> (String, String)? in
+    let facts = status.summary.addresses.compactMap { address -> (String, String)? in
       guard [.held, .healthy].contains(address.state), let view = address.outsideView, view.hasSucceeded,
         !view.nodes.isEmpty
       else {
@@ -76,7 +76,7 @@ struct OverviewPage {
   }
 
   private var oldConnections: String {
-    guard let connections = status.connections else { return "" }
+    let connections = status.connections
     var lines = connections.oldElsewhere.sorted(by: <).map { node, count in
       "\(node) still serves \(counted(count, "old connection"))"
     }
@@ -102,7 +102,7 @@ struct OverviewPage {
   /// A line for each address, so that a search for it finds everything.
   private func table(of entries: [AddressEntries.Entry]) -> String {
     // If all addresses are in the same state, the page's first line names that state.
-    let showsStates = Set(status.clusterSummary.addresses.map(\.state)).count > 1
+    let showsStates = Set(status.summary.addresses.map(\.state)).count > 1
     var table =
       showsStates
       ? TextTable("ADDRESS", "STATE", "NAME", "ON", "SINCE", "NEXT")
@@ -135,17 +135,14 @@ struct OverviewPage {
 }
 
 extension NodeStatus {
-  /// The summary that vipd has sent, or this node's own problems if the status has no summary.
-  var clusterSummary: ClusterSummary { summary ?? ClusterSummary(problems: health.problems, addresses: []) }
-
   /// The address that moved; the virtual router's name if this node does not know it.
   func title(of move: HistoryEntry) -> String {
-    clusterSummary.addresses.first { $0.virtualRouter == move.virtualRouter }?.addresses.first ?? move.virtualRouter
+    summary.addresses.first { $0.virtualRouter == move.virtualRouter }?.addresses.first ?? move.virtualRouter
   }
 
   /// For each virtual router that this node holds: which node is next, and whether it is ready.
   var successorLines: [String] {
-    clusterSummary.addresses.filter { $0.holders == [node] }.compactMap { address in
+    summary.addresses.filter { $0.holders == [node] }.compactMap { address in
       // A drain also tries hosts whose vipd is silent, because they may run keepalived. Only its result shows that.
       if case .nobody = address.successor { return nil }
       return printable("\(address.virtualRouter): \(address.successorSentence)")

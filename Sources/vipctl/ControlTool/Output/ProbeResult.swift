@@ -20,7 +20,7 @@ struct ProbeResult: Sendable, Hashable {
   let line: String
 
   init(_ status: NodeStatus) {
-    let summary = status.clusterSummary
+    let summary = status.summary
     level =
       switch summary.level {
       case .ok: .ok

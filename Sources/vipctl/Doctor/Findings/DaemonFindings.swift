@@ -26,7 +26,7 @@ struct DaemonFindings: Sendable {
   ///
   /// - Parameter known: findings that may say the same in more detail.
   func reported(besides known: [Problem]) -> [Problem] {
-    let problems = status.summary?.problems ?? []
+    let problems = status.summary.problems
     let ownKinds = problems.filter { problem in !isOnOtherNode(problem) }.map(\.kind) + known.map(\.kind)
     return problems.filter { problem in
       // If both nodes have a mutual problem, only this node's side is shown. The advice for the other side is to run
@@ -81,8 +81,8 @@ struct DaemonFindings: Sendable {
   private func isErrorOfThisHost(_ problem: Problem) -> Bool {
     guard problem.node == status.node, problem.severity == .warning else { return false }
     return switch problem.kind {
-    case .notReloaded: status.configuration?.rejected != nil
-    case .addressConflict: (status.addressConflicts ?? []).contains { $0.address == problem.address }
+    case .notReloaded: status.configuration.rejected != nil
+    case .addressConflict: status.addressConflicts.contains { $0.address == problem.address }
     case .tracker: status.trackers.contains { $0.name == problem.subject && hasNeverPassed($0) }
     default: false
     }
@@ -149,7 +149,8 @@ struct DaemonFindings: Sendable {
 
   /// vipd looks for edits only every 10 s, and an admin runs the doctor right after one.
   private var editedFile: Problem? {
-    guard let configuration = status.configuration, configuration.rejected == nil else { return nil }
+    let configuration = status.configuration
+    guard configuration.rejected == nil else { return nil }
     guard configuration.file == context.file.path, configuration.digest != context.file.digest else { return nil }
     // An unreadable file must be restored first, because a reload would drop a deleted key.
     guard !status.health.problems.contains(where: { $0.kind == .unreadableFile }) else { return nil }
@@ -160,7 +161,8 @@ struct DaemonFindings: Sendable {
   }
 
   private var clockStep: Problem? {
-    guard let clock = status.clock, clock.steps > 0, let since = clock.sinceLastStep, since <= maxEventAge else {
+    let clock = status.clock
+    guard clock.steps > 0, let since = clock.sinceLastStep, since <= maxEventAge else {
       return nil
     }
     let step = clock.lastStep ?? .zero
@@ -190,7 +192,7 @@ struct DaemonFindings: Sendable {
   /// A finding for each virtual router in which a node stopped advertising for a while, and then returned. If that
   /// happens repeatedly, the finding suggests a longer interval.
   private var silences: [Problem] {
-    (status.silences ?? []).compactMap { silences in
+    status.silences.compactMap { silences in
       guard let router = context.routers.first(where: { $0.name.rawValue == silences.virtualRouter }),
         let longest = silences.longest.first?.length
       else { return nil }
@@ -229,7 +231,7 @@ struct DaemonFindings: Sendable {
 
   /// The advice in the node's own report. The summary has it only if the check fails on all nodes.
   private func reportedAdvice(for problem: Problem) -> String? {
-    let report = status.nodes?.first { $0.node == problem.node }?.report
+    let report = status.nodes.first { $0.node == problem.node }?.report
     return report?.health.problems.first { $0.kind == problem.kind && $0.subject == problem.subject }?.fix.advice
   }
 

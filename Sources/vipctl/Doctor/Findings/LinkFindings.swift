@@ -18,7 +18,7 @@ struct LinkFindings: Sendable {
     // If this host's firewall blocks outgoing advertisements, that one finding explains all losses from this node.
     let outgoingBlock = status.health.problems.first { $0.kind == .firewall }
     // So does the status's finding that this host's IP packets are dropped.
-    let isCutOff = (status.summary?.problems ?? []).contains { $0.kind == .noIPContact && $0.fix.host == status.node }
+    let isCutOff = status.summary.problems.contains { $0.kind == .noIPContact && $0.fix.host == status.node }
     let cannotSend = outgoingBlock != nil || isCutOff
     let otherLosses = links.filter { link in
       let isExplained = cannotSend && link.from == status.node
@@ -42,7 +42,7 @@ struct LinkFindings: Sendable {
   private var links: [OneWayLinkStatus] {
     let explained = silentNetworks.map(\.virtualRouter)
     return status.virtualRouters.flatMap { router in
-      (router.oneWayLinks ?? []).filter { link in
+      router.oneWayLinks.filter { link in
         !explained.contains(router.name) || link.cause != nil || isDroppedHere(link, in: router)
       }
     }.uniqued
@@ -50,10 +50,10 @@ struct LinkFindings: Sendable {
 
   /// The status's suspicions of a missing VLAN, unless the doctor has seen the missing advertisements arrive.
   private var silentNetworks: [Problem] {
-    (status.summary?.problems ?? []).filter(\.isAboutSilentNetwork).compactMap { problem in
+    status.summary.problems.filter(\.isAboutSilentNetwork).compactMap { problem in
       let routers = status.virtualRouters.filter { $0.name == problem.virtualRouter }
       let isFirewall = routers.contains { router in
-        (router.oneWayLinks ?? []).contains { isDroppedHere($0, in: router) }
+        router.oneWayLinks.contains { isDroppedHere($0, in: router) }
       }
       if isFirewall, problem.subject == status.node { return nil }
       var finding = problem
@@ -69,7 +69,7 @@ struct LinkFindings: Sendable {
 
   private func isDroppedHere(_ link: OneWayLinkStatus) -> Bool {
     status.virtualRouters.contains { router in
-      router.oneWayLinks?.contains(link) == true && isDroppedHere(link, in: router)
+      router.oneWayLinks.contains(link) && isDroppedHere(link, in: router)
     }
   }
 

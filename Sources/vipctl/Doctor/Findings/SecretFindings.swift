@@ -14,7 +14,7 @@ struct SecretFindings {
     if context.file.trustProblem != nil { configuration.signing = nil }
     let start = StartFindings(configuration: configuration, unit: unit)
     var unreadableFile = start.unreadableFile(at: context.file.path)
-    let isInUse = [ClusterFile.standardPath, context.status?.configuration?.file].contains(context.file.path)
+    let isInUse = [ClusterFile.standardPath, context.status?.configuration.file].contains(context.file.path)
     if !isInUse { unreadableFile?.severity = .warning }
     return [unreadableFile, missingKey].compactMap(\.self) + start.keys + exposedSecrets
   }

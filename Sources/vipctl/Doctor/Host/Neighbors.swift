@@ -42,10 +42,10 @@ struct Neighbors: Sendable {
   /// Whether the status already says that this node or the peer does not hear the holder on this interface. An
   /// unanswered probe then adds nothing, and the fault may be on this side.
   private func isVLANSuspected(toward peer: ClusterConfiguration.NodeEntry, on interface: HostInterface) -> Bool {
-    guard let status = context.status, let problems = status.summary?.problems else { return false }
-    let affected = problems.filter(\.isAboutSilentNetwork).map(\.virtualRouter)
+    guard let status = context.status else { return false }
+    let affected = status.summary.problems.filter(\.isAboutSilentNetwork).map(\.virtualRouter)
     let routers = status.virtualRouters.filter { affected.contains($0.name) && $0.interface == interface.name }
-    return routers.flatMap { $0.oneWayLinks ?? [] }.contains { link in
+    return routers.flatMap(\.oneWayLinks).contains { link in
       [status.node, peer.name.rawValue].contains(link.to)
     }
   }

@@ -106,7 +106,7 @@ struct DoctorTests {
       let words = node == "n1" ? outgoing : "advertisements of n1 reach this host"
       try await cluster.doctor.cure("firewall", on: node, saying: words)
       try await cluster.wait(until: "n2 receives n1's advertisements") {
-        try cluster.router(on: "n2").oneWayLinks?.isEmpty ?? true
+        try cluster.router(on: "n2").oneWayLinks.isEmpty
       }
       try await cluster.holder(is: "n1")
     }

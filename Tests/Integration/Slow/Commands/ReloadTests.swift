@@ -225,7 +225,7 @@ struct ReloadTests {
   func broken(trigger: Cluster.ReloadTrigger) async throws {
     try await Cluster.with(ClusterFile()) { cluster in
       try await cluster.holder(is: "n1")
-      let digest = try cluster.status("n1").configuration?.digest
+      let digest = try cluster.status("n1").configuration.digest
       let client = try await cluster.client()
       let transitions = try cluster.router(on: "n1").transitions
       try cluster.write(text: ClusterFile(interval: "1s").text(for: .lan()).replacing("interval:", with: "intervall:"))
@@ -238,14 +238,14 @@ struct ReloadTests {
         #expect(answer.output.contains("/run/rehearsal/vipd.yaml:7:"), "\(answer.output)")
       }
       try await cluster.wait(until: "the status shows that the file was rejected") {
-        try cluster.status("n1").configuration?.rejected != nil
+        try cluster.status("n1").configuration.rejected != nil
       }
-      let refused = try #require(try cluster.status("n1").configuration?.rejected)
+      let refused = try #require(try cluster.status("n1").configuration.rejected)
       #expect(refused.contains("vipd.yaml:7:") && refused.contains("intervall"), "\(refused)")
       try await cluster.wait(until: "n1 logs the rejection") {
         try cluster.daemon("n1").log.contains("rejected, keeping the current configuration")
       }
-      #expect(try cluster.status("n1").configuration?.digest == digest)
+      #expect(try cluster.status("n1").configuration.digest == digest)
       try await client.waitForAnswer(from: "n1", for: .milliseconds(300))
       cluster.expectUndisturbed(client)
       #expect(try cluster.router(on: "n1").transitions == transitions)

@@ -13,7 +13,7 @@ struct ReportTests {
   private func waitForStandby(_ successorSentence: String, in cluster: Cluster) async throws {
     for node in cluster.testbed.nodes where node.isAlive {
       try await cluster.wait(until: "\(node.name) reports: \(successorSentence)") {
-        try cluster.status(node.name).summary?.addresses.first?.successorSentence == successorSentence
+        try cluster.status(node.name).summary.addresses.first?.successorSentence == successorSentence
       }
     }
   }
@@ -75,7 +75,7 @@ struct ReportTests {
         "n2", executable: try node.script("exec env \(settings) \(Programs.beside("vipd").shellWord) \"$@\""))
       try await cluster.wait(until: "n1 knows that the clock of n2 is wrong") {
         let errors =
-          try cluster.status("n1").nodes?.compactMap { node in node.clockError.map { (node.node, $0) } } ?? []
+          try cluster.status("n1").nodes.compactMap { node in node.clockError.map { (node.node, $0) } }
         return errors.count == 1 && errors[0].0 == "n2" && (3500...3700).contains(errors[0].1)
       }
       let history = try cluster["n1"].run(Programs.beside("vipctl"), ["history"])
@@ -96,7 +96,7 @@ struct ReportTests {
       try cluster["n1"].write("-3600", toRun: "rehearsal/offset")
       try cluster["n2"].write("3600", toRun: "rehearsal/offset")
       try await cluster.wait(until: "n3 knows that both clocks are wrong") {
-        try cluster.status("n3").nodes?.compactMap(\.clockError).count == 2
+        try cluster.status("n3").nodes.compactMap(\.clockError).count == 2
       }
       cluster.expectUndisturbed(client)
       try await cluster.expectMove { try cluster.command("drain", on: "n1") }

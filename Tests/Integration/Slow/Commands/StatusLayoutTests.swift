@@ -29,7 +29,7 @@ struct StatusLayoutTests {
     try await Cluster.with(ClusterFile(trackers: ["leader": "file: /run/leader"]), services: false) { cluster in
       try cluster["n2"].write("", toRun: "leader")
       try await cluster.awaitStatus(on: "n2", saying: "WARNING: the health check leader fails on n1 and n3")
-      #expect(try cluster.status("n2").summary?.problems.compactMap(\.fix.advice) == [])
+      #expect(try cluster.status("n2").summary.problems.compactMap(\.fix.advice) == [])
     }
   }
 
@@ -125,7 +125,7 @@ struct StatusLayoutTests {
       let escaped = envelope.map { "\\x" + String($0, radix: 16) }.joined()
       let sender = "printf '\(escaped)' >/run/junk; while sleep 0.3; do cat /run/junk >/dev/udp/10.0.10.31/9112; done"
       try cluster.testbed.client.spawn("bash", ["-c", sender])
-      try await cluster.wait(until: "junk has arrived") { try cluster.status("n1").strays?.unsigned ?? 0 > 15 }
+      try await cluster.wait(until: "junk has arrived") { try cluster.status("n1").strays.unsigned > 15 }
       try await cluster.awaitStatus(on: "n1", saying: "WARNING: n2 does not answer")
     }
   }

@@ -31,7 +31,7 @@ struct VerifyTests {
       try cluster["n1"].openInput()
       try await cluster.wait(until: "only the first outage names the link") {
         let outages = try JSON.decode(TransitionRecord.self, from: cluster.n1.ask("/v1/history").body).outages
-        return outages?.map { $0.cause.contains("n2 had lost its own link") } == [true, false]
+        return outages.map { $0.cause.contains("n2 had lost its own link") } == [true, false]
       }
     }
   }

@@ -125,7 +125,7 @@ struct ConnectionTests {
       try cluster.testbed.heal(cluster["n1"])
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "n2 keeps them") {
-        try cluster.status("n1").connections?.oldElsewhere == ["n2": 10]
+        try cluster.status("n1").connections.oldElsewhere == ["n2": 10]
       }
       #expect(open.first { !$0.isWhole } == nil)
 
@@ -167,7 +167,7 @@ struct ConnectionTests {
         examination.findings.contains { $0.kind == .connections && $0.text.contains(words) }, "\(examination.findings)")
       let open = try cluster["client"].converse(with: Cluster.address)
       func isKnownToHolder() throws -> Bool {
-        try cluster.status("n1").summary?.problems.contains { $0.description.contains(words) } == true
+        try cluster.status("n1").summary.problems.contains { $0.description.contains(words) }
       }
       try await cluster.wait(until: "n1 knows it") { try isKnownToHolder() }
       let refusal = try cluster["n1"].run(Programs.beside("vipctl"), ["drain", "--wait", "1m"])

@@ -137,7 +137,7 @@ struct KeptConnectionHarmTests {
       try await cluster.wait(until: "the route is removed") {
         try cluster["n2"].run("ip", ["-6", "route", "delete", "local", "fd10::39", "table", "local"]).status.isSuccess
       }
-      try await cluster.wait(until: "the reset is due") { try cluster.status("n2").connections?.resets == 1 }
+      try await cluster.wait(until: "the reset is due") { try cluster.status("n2").connections.resets == 1 }
       let neighbors = try cluster["n2"].shell("ip -6 neighbor show fd10::250")
       #expect(!neighbors.contains("INCOMPLETE") && !neighbors.contains("FAILED"), "\(neighbors)")
     }
@@ -161,7 +161,7 @@ struct KeptConnectionHarmTests {
       try await cluster.holder(is: "n1")
       #expect(idle.first { !$0.isWhole } == nil)
       #expect(busy.stop().broken == 0)
-      #expect(try cluster.status("n2").connections?.resets == 0)
+      #expect(try cluster.status("n2").connections.resets == 0)
     }
   }
 
@@ -190,7 +190,7 @@ struct KeptConnectionHarmTests {
       #expect(refusal.status == .exited(1), "\(refusal)")
       #expect(refusal.output.contains("1 connection that NAT passes to another host"), "\(refusal)")
       try cluster.command("drain", on: "n1")
-      try await cluster.wait(until: "n1 keeps nothing") { try cluster.status("n1").connections?.isKeeping == false }
+      try await cluster.wait(until: "n1 keeps nothing") { try !cluster.status("n1").connections.isKeeping }
     }
   }
 
@@ -220,7 +220,7 @@ struct KeptConnectionHarmTests {
       try cluster["n1"].perform(
         "echo 100 >/run/limit", "mount --bind /run/limit /proc/sys/net/netfilter/nf_conntrack_max")
       try await cluster.wait(until: "n2 shows the warning") {
-        let problems = try cluster.status("n2").summary?.problems ?? []
+        let problems = try cluster.status("n2").summary.problems
         return problems.contains {
           $0.severity == .warning && $0.description.hasPrefix("n1: new clients may be refused")
         }

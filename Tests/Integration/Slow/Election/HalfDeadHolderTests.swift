@@ -29,7 +29,7 @@ struct HalfDeadHolderTests {
       #expect(moves.map(\.step) == ["n1 → n2"])
       #expect(
         moves.first?.cause.hasPrefix(hasCheck ? "gateway failed on n1" : "n1 receives nothing") == true, "\(moves)")
-      #expect(try cluster.status("n2").summary?.problems.contains { $0.text.contains("n1 does not receive") } == true)
+      #expect(try cluster.status("n2").summary.problems.contains { $0.text.contains("n1 does not receive") })
     }
   }
 
@@ -92,9 +92,9 @@ struct HalfDeadHolderTests {
       try await cluster.wait(until: "n1 is the holder") { cluster["n1"].holds(Cluster.address) }
       try cluster.start("n2")
       try await cluster.wait(until: "n1 sees the conflict") {
-        try cluster.status("n1").addressConflicts?.isEmpty == false
+        try !cluster.status("n1").addressConflicts.isEmpty
       }
-      #expect(try cluster.status("n1").addressConflicts?.map(\.node) == ["n2"])
+      #expect(try cluster.status("n1").addressConflicts.map(\.node) == ["n2"])
       #expect(try !cluster.daemon("n1").log.contains("not a node of this cluster"))
     }
   }

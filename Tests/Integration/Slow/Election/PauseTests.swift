@@ -26,7 +26,7 @@ struct PauseTests {
           connections.record.brokenOpenConnections >= Clients.openConnections / 2
         }
       }
-      try await cluster.wait(until: "n3 knows of the pause") { try cluster.status("n3").silences?.isEmpty == false }
+      try await cluster.wait(until: "n3 knows of the pause") { try !cluster.status("n3").silences.isEmpty }
       #expect(try cluster["n3"].ask("/metrics").text.contains(/vipd_longest_silence_seconds\{.*\} [1-9]/))
     }
   }

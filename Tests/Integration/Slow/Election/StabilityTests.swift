@@ -23,7 +23,7 @@ struct StabilityTests {
         try zip(cluster.status("n1").virtualRouters, sent).allSatisfy { $0.advertisementsSent >= $1 + 50 }
       }
       #expect(try transitions(cluster) == before)
-      #expect(try cluster.status("n1").timerDelay?.buckets.isEmpty == false)
+      #expect(try !cluster.status("n1").timerDelay.buckets.isEmpty)
     }
   }
 

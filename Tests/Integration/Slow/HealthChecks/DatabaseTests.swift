@@ -15,7 +15,7 @@ struct DatabaseTests {
       cluster in
       func expectProblems(_ kinds: [Problem.Kind]) async throws {
         try await cluster.wait(until: "all nodes report \(kinds)") {
-          try ["n1", "n2", "n3"].allSatisfy { node in try cluster.status(node).summary?.problems.map(\.kind) == kinds }
+          try ["n1", "n2", "n3"].allSatisfy { node in try cluster.status(node).summary.problems.map(\.kind) == kinds }
         }
       }
       try cluster["n3"].perform("touch /run/primary")

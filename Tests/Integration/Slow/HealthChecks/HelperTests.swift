@@ -42,7 +42,7 @@ struct HelperTests {
       daemon.terminate()
       try await told("ended MASTER\n0 INSTANCE VI_1 STOP 200")
       try await cluster.wait(until: "the script has run for 15 s") {
-        try cluster.status("n1").hooks?.first?.since ?? .zero > .seconds(15)
+        try cluster.status("n1").hooks.first?.since ?? .zero > .seconds(15)
       }
       try node.perform("rm /run/slow-*")
       #expect(try await daemon.wait() == .exited(0))

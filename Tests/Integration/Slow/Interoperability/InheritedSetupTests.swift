@@ -94,7 +94,7 @@ struct InheritedSetupTests {
       let standby = cluster["n2"]
       try await cluster.wait(until: "the script runs") { try states(on: standby).last == "BACKUP" }
       try cluster.testbed.cutLink(of: cluster["n1"])
-      try await cluster.wait(until: "n2 has taken over") { try cluster.status("n2").hooks?.first?.role == "active" }
+      try await cluster.wait(until: "n2 has taken over") { try cluster.status("n2").hooks.first?.role == "active" }
       try standby.perform("touch /run/go")
       try await cluster.wait(until: "the script runs for the takeover") { try states(on: standby).last == "MASTER" }
       #expect(try states(on: standby).suffix(3) == ["BACKUP", "restarted", "MASTER"])
@@ -127,10 +127,10 @@ struct InheritedSetupTests {
   @Test("An upgrade's restart runs no script", arguments: ["n1", "n2"])
   func restart(of node: String) async throws {
     try await withScript("") { cluster in
-      try await cluster.wait(until: "the script has run") { try cluster.status(node).hooks?.first?.isDone == true }
+      try await cluster.wait(until: "the script has run") { try cluster.status(node).hooks.first?.isDone == true }
       let before = try states(on: cluster[node])
       try await cluster.restart(node)
-      try await cluster.wait(until: "the helper is done") { try cluster.status(node).hooks?.first?.isDone == true }
+      try await cluster.wait(until: "the helper is done") { try cluster.status(node).hooks.first?.isDone == true }
       #expect(try states(on: cluster[node]) == before)
     }
   }

@@ -85,10 +85,10 @@ struct AddressScopeTests {
     let file = Self.file(#"{name: a, vrid: 1, addresses: ["fe80::1/64"]}"#)
     try await Cluster.with(text: file, on: Self.gateways, services: false) { cluster in
       try await cluster.wait(until: "n1 holds it, and n2 is ready") {
-        let summary = try cluster.status("n1").summary?.addresses.first
+        let summary = try cluster.status("n1").summary.addresses.first
         return summary?.holders == ["n1"] && summary?.isReady == true
       }
-      #expect(try cluster.status("n1").summary?.addresses.first?.addresses == ["fe80::1"])
+      #expect(try cluster.status("n1").summary.addresses.first?.addresses == ["fe80::1"])
       try cluster.command("move", "n2", on: "n1")
       #expect(try cluster["n2"].shell("ip address show dev eth0").contains("fe80::1/64"))
     }

@@ -27,8 +27,8 @@ struct ChannelTests {
     for node in cluster.testbed.nodes {
       try await cluster.wait(until: "\(node.name) knows all nodes by \(transports)") {
         let status = try cluster.status(node.name)
-        return status.nodes?.allSatisfy(\.isAlive) == true && status.peers.allSatisfy { $0.carriers == transports }
-          && status.summary?.addresses.first?.isReady == true
+        return status.nodes.allSatisfy(\.isAlive) && status.peers.allSatisfy { $0.carriers == transports }
+          && status.summary.addresses.first?.isReady == true
       }
     }
   }
@@ -48,12 +48,12 @@ struct ChannelTests {
       try start(cluster, behind: Self.dropFrames)
       try await cluster.holder(is: "n1")
       try await waitForReports(cluster, by: ["udp"])
-      #expect(try cluster.status("n3").summary?.problems == [])
+      #expect(try cluster.status("n3").summary.problems == [])
       let connections = try cluster.testbed.client.converse(with: address)
       try cluster["n2"].require(Programs.beside("vipctl"), ["move", "n3"])
       try await cluster.holder(is: "n3")
       try await cluster.wait(until: "n3 has the list of n1") {
-        try cluster.status("n3").connections?.oldElsewhere["n1"] == 1
+        try cluster.status("n3").connections.oldElsewhere["n1"] == 1
       }
       #expect(connections.map(\.isWhole) == [true])
     }
@@ -78,7 +78,7 @@ struct ChannelTests {
       try await cluster.holder(is: "n1")
       for node in ["n1", "n2"] {
         try await cluster.wait(until: "\(node) warns") {
-          try cluster.status(node).summary?.problems.map(\.kind) == [.plainVRRP]
+          try cluster.status(node).summary.problems.map(\.kind) == [.plainVRRP]
             && cluster.daemon(node).log.contains("allow UDP port 9112 between the nodes")
         }
       }
@@ -99,15 +99,15 @@ struct ChannelTests {
       try cluster.startAll()
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "n2 knows the cause") {
-        try cluster.status("n2").summary?.problems.map(\.description).contains { text in
+        try cluster.status("n2").summary.problems.map(\.description).contains { text in
           text.hasPrefix("n1: UDP port 9112: address already in use")
             && text.contains("another program on this host uses it")
-        } == true
+        }
       }
       #expect(try cluster.daemon("n1").log.contains("127.0.0.1:9112: cannot listen: Address already in use"))
       user.kill()
       try await waitForReports(cluster, by: ["udp", "ethernet"])
-      try await cluster.wait(until: "the problem has ended") { try cluster.status("n2").summary?.problems == [] }
+      try await cluster.wait(until: "the problem has ended") { try cluster.status("n2").summary.problems == [] }
     }
   }
 
@@ -173,11 +173,11 @@ struct ChannelTests {
       // The last byte of the sender's address.
       let frame = try damagedCopy(matching: "ether[41] = 1", seenBy: cluster.testbed.client)
       let transitions = try cluster.router(on: "n2").transitions
-      let before = try cluster.status("n2").strays?.unsigned ?? 0
+      let before = try cluster.status("n2").strays.unsigned
       let flood = try Flood(from: cluster.testbed.client, [frame])
       try await Task.sleep(for: .seconds(3))
       let sent = try flood.stop().sent
-      let read = try (cluster.status("n2").strays?.unsigned ?? 0) - before
+      let read = try cluster.status("n2").strays.unsigned - before
       #expect(read > 0 && read < sent / 4, "vipd has read \(read) of \(sent)")
       #expect(try cluster.router(on: "n2").transitions == transitions)
     }
@@ -202,7 +202,7 @@ struct ChannelTests {
       let connections = try cluster.testbed.client.converse(with: Cluster.address)
       try cluster.command("drain", on: "n1")
       try await cluster.wait(until: "n2 has the list of n1") {
-        try cluster.status("n2").connections?.oldElsewhere["n1"] == 1
+        try cluster.status("n2").connections.oldElsewhere["n1"] == 1
       }
       #expect(connections.map(\.isWhole) == [true])
     }

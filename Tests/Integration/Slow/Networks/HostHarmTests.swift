@@ -55,7 +55,7 @@ struct HostHarmTests {
       try await cluster.wait(until: "tcpdump listens") { announcements.log.contains("listening on") }
       let keepalived = try DaemonUnderTest.keepalived { _ in configuration }.start(cluster["n2"])
       try await cluster.wait(until: "n1 names n2 and keepalived") {
-        let problems = try cluster.status("n1").summary?.problems.map(\.description).joined() ?? ""
+        let problems = try cluster.status("n1").summary.problems.map(\.description).joined()
         return problems.contains("was also claimed by the host of n2")
           && problems.contains("n2: keepalived runs on this host, and may have added 10.0.10.39")
       }
@@ -103,7 +103,7 @@ struct HostHarmTests {
       let before = try cluster["n1"].shell(listing)
       try await cluster.wait(until: "n1 is Active") { try cluster.router(on: "n1").state == .active }
       try cluster.command("drain", on: "n1")
-      try await cluster.wait(until: "n1 keeps nothing") { try cluster.status("n1").connections?.isKeeping == false }
+      try await cluster.wait(until: "n1 keeps nothing") { try !cluster.status("n1").connections.isKeeping }
       #expect(try cluster["n1"].shell(listing) == before && before.contains("10.0.10.39/32"))
       let problems = try cluster.status("n1").health.problems.map(\.sentence).joined()
       #expect(problems.contains("10.0.10.39 is also on lo") == (connections == "keep"), "\(problems)")

@@ -171,7 +171,7 @@ struct ClusterKeyTests {
       try cluster.start("n1")
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "both requests have succeeded") {
-        let hooks = try cluster.status("n1").hooks?.first
+        let hooks = try cluster.status("n1").hooks.first
         return hooks?.role == "active" && hooks?.isDone == true
       }
       #expect(try node.shell("cat /run/loot/all") == secrets.map { "cat: \($0): Permission denied\n" }.joined())

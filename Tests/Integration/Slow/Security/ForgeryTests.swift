@@ -64,7 +64,7 @@ struct ForgeryTests {
   /// How many packets a node has discarded for this reason or without examining them.
   private func discarded(_ reason: String, by node: String, in cluster: Cluster) throws -> Int {
     let status = try cluster.status(node)
-    let strays = try #require(status.strays)
+    let strays = status.strays
     return status.virtualRouters.reduce(strays.unexamined + (strays.discarded[reason] ?? 0)) {
       $0 + ($1.discarded[reason] ?? 0)
     }

@@ -109,18 +109,18 @@ struct HostileNetworkTests {
       try await cluster.holder(is: "n1")
       try await cluster.wait(until: "n1 has all reports") {
         try cluster.daemon("n1").log.contains("n2 is next, and ready")
-          && cluster.status("n1").nodes?.allSatisfy(\.isAlive) == true
+          && cluster.status("n1").nodes.allSatisfy(\.isAlive)
       }
       let log = try cluster.daemon("n1").log
       let flood = try Flood(from: cluster.testbed.client, [Self.forgedDatagram()])
       for _ in 0..<30 {
         let status = try cluster.status("n1")
-        #expect(status.nodes?.allSatisfy { $0.isAlive && $0.report?.isDrained == false } == true)
+        #expect(status.nodes.allSatisfy { $0.isAlive && $0.report?.isDrained == false })
         try await Task.sleep(for: .milliseconds(200))
       }
       let sent = try flood.stop().sent
       #expect(sent > 10_000, "too few packets for a flood")
-      #expect(try cluster.status("n1").strays?.unsigned ?? 0 > sent / 2)
+      #expect(try cluster.status("n1").strays.unsigned > sent / 2)
       #expect(try cluster.daemon("n1").log == log)
     }
   }
@@ -179,7 +179,7 @@ struct HostileNetworkTests {
   }
 
   private func counted(_ status: NodeStatus) -> Int {
-    let strays = status.strays.map { $0.unexamined + $0.discarded.values.reduce(0, +) } ?? 0
+    let strays = status.strays.unexamined + status.strays.discarded.values.reduce(0, +)
     return status.virtualRouters.reduce(strays) {
       $0 + $1.discarded.values.reduce(0, +) + $1.advertisementsReceived
     }

@@ -50,8 +50,8 @@ struct KeylessAttackerTests {
     let transitions = try cluster.router(on: node).transitions
     try await Task.sleep(for: .seconds(8))
     #expect(try cluster.router(on: node).transitions == transitions && cluster[node].holds(Cluster.address))
-    #expect(try cluster.status(node).nodes?.first { $0.node == "n1" }?.isAlive == false)
-    #expect(try cluster.status(node).strays?.unsigned ?? 0 > 0, "the forgeries have arrived")
+    #expect(try cluster.status(node).nodes.first { $0.node == "n1" }?.isAlive == false)
+    #expect(try cluster.status(node).strays.unsigned > 0, "the forgeries have arrived")
   }
 
   @Test("A local user who takes the port while vipd is down cannot speak as that node")
@@ -94,7 +94,7 @@ struct KeylessAttackerTests {
       try attacker.require(
         "nft", ["table netdev t { chain c { type filter hook ingress device eth0 priority 0; \(counters) }; }"])
       try startImpostor(as: "n2", file: cluster.fileText.replacing("10.0.10.32", with: "10.0.10.250"), in: cluster)
-      try await cluster.wait(until: "its hellos have arrived") { try cluster.status("n1").strays?.unsigned ?? 0 >= 10 }
+      try await cluster.wait(until: "its hellos have arrived") { try cluster.status("n1").strays.unsigned >= 10 }
       #expect(try attacker.shell("nft list ruleset").ranges(of: "packets 0 ").count == 2)
     }
   }

@@ -51,7 +51,7 @@ struct SigningTests {
           try await cluster.wait(until: "\(other) has a report and a hello of \(node) after \(step)") {
             let status = try cluster.status(other)
             return try status.peers.allSatisfy { $0.key == key }
-              && status.nodes?.first { $0.node == node }?.report?.digest == cluster.status(node).configuration?.digest
+              && status.nodes.first { $0.node == node }?.report?.digest == cluster.status(node).configuration.digest
           }
         }
       }

@@ -38,7 +38,7 @@ struct RoutingMeshTests {
         try cluster.status("n1").health.problems.map(\.sentence) == [
           "service proxy: no task runs on any node (docker service ps proxy)"
         ])
-      #expect(try cluster.status("n2").summary?.addresses.map(\.state) == [.inDoubt])
+      #expect(try cluster.status("n2").summary.addresses.map(\.state) == [.inDoubt])
       try cluster["n1"].setEngine(Self.engine(modes: ["ingress"]))
       try await cluster.awaitStatus(on: "n2", saying: "OK, 10.0.10.39 passes its checks")
 

@@ -89,7 +89,7 @@ actor RehearsalHarness {
       try await inject(.node(.stop), on: name.rawValue)
       try await repair(.node(.stop), on: name.rawValue)
       try await eventually(within: .seconds(60), "\(name) has checked each tracker") { @Sendable in
-        trackers()[name]?.allSatisfy { $0.pending != true } ?? false
+        trackers()[name]?.allSatisfy { !$0.pending } ?? false
       }
     }
     failed.insert(name.rawValue)

@@ -73,7 +73,7 @@ struct RouterRehearsal {
     var trackers: [NodeName: [TrackerStatus]] = [:]
     try await eventually(within: .seconds(60), "each tracker has been checked") {
       trackers = harness.trackers()
-      return trackers.values.joined().allSatisfy { $0.pending != true }
+      return trackers.values.joined().allSatisfy { !$0.pending }
     }
     let failed = trackers.mapValues { Set($0.filter { !$0.up }.compactMap { TrackerName($0.name) }) }
     let expected = PredictedRouter(router, in: harness.configuration, failed: failed).holder

@@ -102,8 +102,6 @@ import Testing
 extension NodeStatus {
   fileprivate static var withEveryMetric: NodeStatus {
     var status = failedOver
-    status.connections = ConnectionsStatus()
-    status.timerDelay = TimerDelayStatus()
     status.strays = StrayStatus(discarded: ["ttl": 0], unexamined: 0, malformedClaims: ["length": 0])
     status.hooks = [
       HookStatus("ingress", role: "backup", .init(failure: "exit status 1"), since: .zero)
@@ -116,7 +114,7 @@ extension NodeStatus {
     (status.peers[0].protocolVersion, status.peers[0].interval) = (3, .seconds(1))
     status.nodes = [ClusterNodeStatus(node: "swarm2", lastReport: .zero, alive: true)]
     status = status.summarized
-    status.summary?.addresses[0].outsideView = OutsideView(
+    status.summary.addresses[0].outsideView = OutsideView(
       nodes: ["swarm2": Reachability(result: .reachable)], hasSucceeded: true)
     return status
   }
