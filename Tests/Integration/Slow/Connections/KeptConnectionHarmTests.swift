@@ -118,12 +118,11 @@ struct KeptConnectionHarmTests {
       let pause = Instant.now() - begin
       try await cluster.holder(is: "n1")
       let broken = idle.count { !$0.isWhole } + busy.stop().broken
-      // On a busy machine, the pause may be longer than what is promised. The test then reports a known issue.
-      withKnownIssue("the pause took \(pause), so this run proves nothing") {
-        #expect(pause <= .seconds(3) && broken == 0)
-      } when: {
-        pause > .seconds(3)
-      }
+      // On a busy machine, the pause may exceed the 3 s after which n2 resets n1's connections. Nothing else
+      // may break one.
+      let resets = try cluster.status("n2").connections.resets
+      let allowed = pause > .seconds(3) ? resets : 0
+      #expect(broken <= allowed, "the pause took \(pause), and n2 has reset \(resets) connections")
     }
   }
 
