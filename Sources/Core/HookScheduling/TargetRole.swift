@@ -26,8 +26,8 @@ public struct TargetRole: Codable, Sendable {
   /// Whether a previous helper process has already run the scripts without `retry` for this role. It is
   /// optional because the message to a helper may omit it; nil counts as false.
   public var haveScriptsRun: Bool?
-  /// How often the addresses were installed again in this role. Each time, all scripts run again. It is optional because
-  /// the message to a helper may omit it; nil counts as 0.
+  /// How often the addresses were installed again in this role. Each time, all scripts run again. It is optional
+  /// because the message to a helper may omit it; nil counts as 0.
   public var reinstallations: Int?
   /// How long the addresses stay in the kernel if vipd exits or hangs; nil if they do not expire.
   public var lease: Duration?
