@@ -28,34 +28,3 @@ extension ClusterConfiguration {
     return lines.joined(separator: "\n") + "\n"
   }
 }
-
-extension ClusterConfiguration.Tracker {
-  /// A hash that identifies the check in another process that reads the same file. The weight does not count.
-  public var digest: String {
-    var check = self
-    check.weight = nil
-    let lines = [name.rawValue] + Self.keys.lines(for: check)
-    return helperDigest(of: lines)
-  }
-}
-
-extension ClusterConfiguration.VirtualRouterEntry {
-  /// A hash that identifies the addresses with their hooks in another process that reads the same file.
-  public var hookDigest: String {
-    var part = Self(name: name, vrid: advertisedVRID, addresses: addresses, candidates: [])
-    part.notify = notify
-    part.timeout = timeout
-    return helperDigest(of: Self.keys.lines(for: part))
-  }
-}
-
-/// Hashes the lines of a definition, without the quotes around arguments that look like numbers or Booleans.
-///
-/// The hashed text must stay as it is in vipd 0.10. During an upgrade or a downgrade, the running vipd may start a
-/// helper of the other version, which finds the definition of its job by this digest.
-private func helperDigest(of lines: [String]) -> String {
-  let text = lines.joined(separator: "\n").replacing(#/, "(?<word>[\w.-]+)"(?=[,\]])/#) { match in
-    String(match.word).looksLikeNumberOrBool ? ", \(match.word)" : String(match.0)
-  }
-  return ClusterFile.digest(of: Array(text.utf8))
-}

@@ -104,9 +104,6 @@ public enum ClusterFile {
     return diagnostic
   }
 
-  /// The 64-bit FNV-1a hash of `bytes`, in 16 hexadecimal digits.
-  static func digest(of bytes: [UInt8]) -> String { bytes.fnv1aHash.hexadecimal }
-
   /// Reads, checks, and resolves the configuration; nil if `diagnostics` has errors afterwards.
   private static func configuration(from root: YAMLNode, localOnly: [IPAddress: String], diagnostics: inout Diagnostics)
     throws -> ClusterConfiguration?

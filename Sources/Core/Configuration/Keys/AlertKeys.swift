@@ -19,11 +19,6 @@ extension ClusterConfiguration.Program {
     ] + Key<Self>.forUser(\.user, of: "the program"),
     finish: { node, _ in try requireOneKind(in: node) })
 
-  /// A hash that identifies an entry of `alerts` in another process that reads the same file.
-  public func alertDigest(inCluster name: String) -> String {
-    ClusterFile.digest(of: Array("\(name) \(Self.alertKeys.inline(self))".utf8))
-  }
-
   /// The program's path or the request's host, for messages. Arguments and a URL's path may be secrets.
   public var destination: String { request?.url.authority ?? command[0].hidingArguments }
 }

@@ -40,16 +40,6 @@ extension ClusterConfiguration {
       self.check = check
       self.addresses = addresses
     }
-
-    /// A hash that identifies the verification in another process that reads the same file.
-    public var digest: String {
-      let nodes = candidates.map { name, addresses in " \(name) \(addresses)" }.sorted().joined()
-      let text = "\(addresses) \(VerifyOptions.keys.inline(VerifyOptions(check: check)))\(nodes)"
-      return ClusterFile.digest(of: Array(text.utf8))
-    }
-
-    /// A hash of only the check and the addresses. Earlier results stay valid as long as it does not change.
-    public var targetDigest: String { Verification(check: check, addresses: addresses.sorted()).digest }
   }
 
   /// What the standbys of a virtual router probe; nil without `verify`, or if all addresses are link-local.
