@@ -17,6 +17,9 @@ struct DrainOrder: Codable, Sendable, Hashable {
   /// The time limit that the admin gave. The remaining time is never longer, even if the host's clock is wrong.
   var length: Duration?
 
+  /// The keys in the state file, which never change.
+  private enum CodingKeys: String, CodingKey { case isForced, until, end, length }
+
   init(_ request: DrainRequest, at now: Instant) {
     isForced = request.isForced
     length = request.duration
@@ -28,9 +31,9 @@ struct DrainOrder: Codable, Sendable, Hashable {
   func drain(at now: Instant) -> Drain {
     if let end { return Drain(isForced: isForced, end: end) }
     // A drain that ends on neither clock has no time limit.
-    guard let until else { return Drain(isForced: isForced, end: nil) }
+    guard let until, let length else { return Drain(isForced: isForced, end: nil) }
     let rest = max(Duration.seconds(until) - .wallClock, .zero)
-    return Drain(isForced: isForced, end: now + min(rest, length ?? rest))
+    return Drain(isForced: isForced, end: now + min(rest, length))
   }
 }
 

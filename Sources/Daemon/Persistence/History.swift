@@ -33,16 +33,33 @@ public final class History: Sendable {
     self.file = file
     self.report = report
     do throws(ControlFailure) {
-      let lines = try file?.read().split(separator: Self.newline) ?? []
-      // A line that is incomplete after a power failure is skipped.
-      let saved = lines.compactMap { try? JSON.decode(HistoryEntry.self, from: $0) }
-      state.withLock { state in
-        state.lineCount = lines.count
-        for entry in saved.sorted(by: { $0.time < $1.time }) { _ = state.log.add(entry) }
-      }
+      if let file { try load(file) }
     } catch {
       report(error)
     }
+  }
+
+  /// Reads all entries that can be read.
+  ///
+  /// - Throws: If the file, or a line that is not just cut off, cannot be read.
+  private func load(_ file: PersistentFile) throws(ControlFailure) {
+    let lines = try file.read().split(separator: Self.newline, omittingEmptySubsequences: false)
+    var saved: [HistoryEntry] = []
+    var unreadable: [Int] = []
+    for (number, text) in zip(1..., lines) where !text.isEmpty {
+      if let line = try? JSON.decode(HistoryLine.self, from: text) {
+        saved.append(line.entry)
+      } else if !HistoryLine.isCutOff(text) {
+        unreadable.append(number)
+      }
+    }
+    state.withLock { state in
+      state.lineCount = lines.count { !$0.isEmpty }
+      for entry in saved.sorted(by: { $0.time < $1.time }) { _ = state.log.add(entry) }
+    }
+    guard let first = unreadable.first else { return }
+    let more = unreadable.count > 1 ? " and \(unreadable.count - 1) more" : ""
+    throw ControlFailure("\(file.path): cannot read line \(first)\(more), so the history is incomplete")
   }
 
   public var log: HistoryLog { state.withLock { $0.log } }
@@ -71,7 +88,7 @@ public final class History: Sendable {
       // A buffer that grows in steps would leave 128 KiB behind. See ``Heap``.
       lines.reserveCapacity(entries.count * Self.typicalLineLength)
       for entry in entries {
-        guard let line = try? JSON.line(entry) else { continue }
+        guard let line = try? JSON.line(HistoryLine(entry)) else { continue }
         lines += line.utf8
         lines.append(Self.newline)
       }

@@ -43,4 +43,7 @@ struct SavedHookRoles: Codable, Sendable, Hashable {
   var time: Instant
   /// The role of each virtual router, by its name.
   var roles: [String: ClusterConfiguration.Role]
+
+  /// The keys in the state file, which never change.
+  private enum CodingKeys: String, CodingKey { case time, roles }
 }

@@ -6,6 +6,9 @@
 public struct Instant: Sendable, Hashable, Codable, InstantProtocol {
   public var sinceBoot: Duration
 
+  /// The key in the state file and in the helpers' messages, which never changes.
+  private enum CodingKeys: String, CodingKey { case sinceBoot }
+
   public init(sinceBoot: Duration) { self.sinceBoot = sinceBoot }
 
   public func advanced(by duration: Duration) -> Instant { Instant(sinceBoot: sinceBoot + duration) }

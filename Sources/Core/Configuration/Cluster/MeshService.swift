@@ -18,6 +18,9 @@ public struct MeshService: Codable, Sendable, Hashable {
   /// Whether a task runs on any node. True if Docker does not say.
   public var isRunning: Bool
 
+  /// The keys in the state file and in the helpers' messages, which never change.
+  private enum CodingKeys: String, CodingKey { case name, ports, hasHostPorts, isRunning }
+
   /// The problem that no task runs on any node; nil while one runs. No check fails for this, because no other node
   /// could serve either.
   public var outage: Problem? {

@@ -12,9 +12,8 @@ import NetworkTypes
 import Peers
 import VRRP
 
-/// The state that a node persists across restarts. It contains no secrets. Other versions of vipd read it too, so new
-/// properties must be optional, and existing ones must never change.
-public struct PersistedState: Codable, Sendable, Hashable {
+/// The state that a node persists across restarts. It contains no secrets.
+public struct PersistedState: Encodable, Sendable, Hashable {
   /// The first addresses of the members that run vipd.
   public var vipds: Set<IPAddress> = []
   /// The first addresses of the plain peers: their hosts reply to probes, but they send no hellos.
@@ -26,8 +25,8 @@ public struct PersistedState: Codable, Sendable, Hashable {
   /// The virtual routers in which this node is demoted. A boot ends the demotions.
   public var demotions: [VRID: Demotion]?
 
-  /// The keys in the state file, which other versions of vipd read and write too.
-  private enum CodingKeys: String, CodingKey {
+  /// The keys in the state file, which never change.
+  public enum CodingKeys: String, CodingKey {
     case vipds, others, isComplete
     case pinned = "chosen"
     case demotions

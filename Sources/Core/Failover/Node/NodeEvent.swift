@@ -77,5 +77,8 @@ public struct Demotion: Codable, Sendable, Hashable {
   /// The explanation for admins, such as `10.0.10.39 was unreachable: port 443 times out from web2 and web3`.
   public var cause: String
 
+  /// The keys in the state file, which never change.
+  private enum CodingKeys: String, CodingKey { case cause }
+
   public init(cause: String) { self.cause = cause }
 }
