@@ -149,7 +149,7 @@ extension Helper {
       guard let node = NodeName(target.node) else { throw ControlFailure("the job specifies no node") }
       let own = router.notify.filter { HelperKind(for: $0) == kind && $0.runs(on: node) }
       hooks.controlSocket = target.controlSocket
-      runner.follow(target, with: own, of: router, cluster: definitions.cluster) { report(Job.Result($0)) }
+      runner.follow(target, with: own, of: router, cluster: definitions.cluster) { report(.hooks($0)) }
     case .alert(let digest, let message):
       let alert = try definitions.alert(digest)
       guard let message else { return }

@@ -5,7 +5,7 @@
 // choose what runs.
 //
 // After an upgrade, a running vipd may start a helper of the next version. So a version may add cases and optional
-// properties, and never changes one. `OtherVersionTests` has the messages that all versions must understand.
+// properties, and never changes one. `HelperFormatTests` has the messages of the last release.
 
 import Configuration
 import HealthChecks
@@ -49,12 +49,10 @@ enum Job: Codable, Sendable {
     case attempt(ConnectionAttempt, outageSurvey: OutageSurvey?, failedAddresses: [IPAddress]?)
     case outageSurvey(OutageSurvey)
     case portSurvey(PortSurvey)
-    /// The hooks are in the wanted role.
-    case followed
-    /// The hooks are in the wanted role, but a script that runs only once has failed.
-    case scriptFailed(String)
-    /// Any other progress of the hooks.
     case hooks(HookProgress)
+    /// Short forms of ``hooks(_:)``, which only a helper of version 0.11 sends, during a downgrade.
+    case followed
+    case scriptFailed(String)
     /// The alert was delivered.
     case delivered
     /// The services in the routing mesh; nil if the Swarm does not respond now.
@@ -87,16 +85,6 @@ enum Job: Codable, Sendable {
 }
 
 extension Job.Result {
-  /// Chooses the same cases as vipd 0.10. During an upgrade, vipd and its helpers may differ in version.
-  init(_ progress: HookProgress) {
-    switch (progress.isRunning, progress.failure, progress.warning) {
-    case (false, nil, nil): self = .followed
-    case (false, nil, let warning?): self = .scriptFailed(warning)
-    case (false, let failure?, nil): self = .failed(failure)
-    default: self = .hooks(progress)
-    }
-  }
-
   /// Nil for the results of other jobs than ``Job/follow(_:)``.
   var hookProgress: HookProgress? {
     switch self {
