@@ -293,6 +293,13 @@ let firstTier: [Target] = [
     ]
       + support
       + nio),
+  tests(
+    "FormatTests",
+    [
+      "Daemon", "Failover", "Peers", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "Status", "HealthChecks",
+      "HookScheduling", "ProtocolFixtures", "Testbed", "NetworkTypes", "TextOutput",
+    ],
+    exclude: ["0.11.6"]),
   tests("BenchmarkTests", ["benchmark", "Configuration"]),
   tests("CompareTests", ["compare", "Testbed", "NetworkTypes"]),
 
@@ -308,7 +315,7 @@ let secondTier: [Target] = [
   integration("Browser", clusters),
   integration("Docker", clusters),
   integration("Pages", clusters),
-  integration("Packages", clusters, exclude: ["image"]),
+  integration("Packages", clusters, exclude: ["image", "last-release"]),
   integration("Kernels", clusters),
   integration("Measuring", clusters + ["compare"]),
 ]

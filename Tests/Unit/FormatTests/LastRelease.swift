@@ -1,0 +1,73 @@
+import Configuration
+import FoundationEssentials
+import Repository
+import Testing
+import TextOutput
+
+/// What version 0.11.6 wrote and sent, while its nodes ran `cluster-files/every-job.yaml` through a series of faults.
+///
+/// These files are never edited. If a test fails with one, the change has broken a format.
+enum LastRelease {
+  static let directory = "\(Repository.root)/Tests/Unit/FormatTests/0.11.6"
+
+  static func text(_ name: String) throws -> String {
+    try String(contentsOfFile: "\(directory)/\(name)", encoding: .utf8)
+  }
+
+  static func lines(_ name: String) throws -> [String] { try text(name).split(separator: "\n").map(String.init) }
+
+  static func cluster(_ name: String) throws -> ClusterFile.Outcome {
+    ClusterFile.parse(text: try text("cluster-files/\(name).yaml"), fileName: name)
+  }
+}
+
+/// Any JSON value.
+enum JSONTree: Decodable, Equatable {
+  case object([String: JSONTree])
+  case list([JSONTree])
+  case scalar(String)
+
+  init(_ text: String) throws { self = try JSON.decode(Self.self, from: text.utf8) }
+
+  init(from decoder: any Decoder) throws {
+    if let object = try? [String: JSONTree](from: decoder) {
+      self = .object(object)
+    } else if let list = try? [JSONTree](from: decoder) {
+      self = .list(list)
+    } else if let text = try? String(from: decoder) {
+      self = .scalar("\"\(text)\"")
+    } else if let number = try? UInt64(from: decoder) {
+      self = .scalar("\(number)")
+    } else if let number = try? Double(from: decoder) {
+      self = .scalar("\(number)")
+    } else {
+      self = .scalar(try Bool?(from: decoder)?.description ?? "null")
+    }
+  }
+
+  subscript(key: String) -> JSONTree? {
+    if case .object(let object) = self { object[key] } else { nil }
+  }
+
+  /// The paths of the values that `other` lacks or has changed. It may have more keys.
+  func losses(in other: JSONTree?, at path: String = "") -> [String] {
+    switch (self, other) {
+    case (.object(let object), .object?):
+      return object.flatMap { key, value in value.losses(in: other?[key], at: "\(path).\(key)") }
+    // This list is a set, which has no order.
+    case (.list(let list), .list(let others)?) where path == ".reachedTargets":
+      return list.count == others.count && list.allSatisfy(others.contains) ? [] : [path]
+    case (.list(let list), .list(let others)?) where list.count == others.count:
+      return zip(list, others).flatMap { $0.losses(in: $1, at: "\(path)[]") }
+    default:
+      return self == other ? [] : [path]
+    }
+  }
+}
+
+/// Expects that `value` is written with all keys and values of `text`, so that the release that wrote `text` can read it.
+func expect(_ value: some Encodable, isWrittenAs text: String, sourceLocation: SourceLocation = #_sourceLocation) throws
+{
+  let losses = try JSONTree(text).losses(in: JSONTree(JSON.line(value)))
+  #expect(losses == [], "\(text.prefix(200))", sourceLocation: sourceLocation)
+}
