@@ -1,28 +1,24 @@
-import FoundationEssentials
+import Repository
 import Status
 import TestTraits
 import Testbed
 import Testing
+import TextOutput
 
 @testable import ClusterSupport
 
-/// Upgrades three hosts from the package of the previous version, and downgrades them again.
+/// Upgrades three hosts from the package of the last release, and downgrades them again.
 ///
-/// A clone lacks that package, so this suite runs only if it is named:
-///
-///     VIPD_PREVIOUS_PACKAGE=/root/vipd_0.9.0_amd64.deb Tests/run integration UpgradeTests
-@Suite("Upgrades from the previous version's package", .secondTier, .failsOnCrashes, .serialized)
+/// Building that package takes minutes, so this suite runs only in `Tests/run integration release`, or if it is named.
+@Suite("Upgrades from the last release's package", .secondTier, .failsOnCrashes, .serialized)
 struct UpgradeTests {
   private static let address = "10.0.10.39"
 
-  private let previousPackage: String
+  private let previousPackage = "\(Repository.root)/.build/last-release/vipd.deb"
   private let currentPackage: String
   private let file: String
 
   init() throws {
-    previousPackage = try #require(
-      ProcessInfo.processInfo.environment["VIPD_PREVIOUS_PACKAGE"],
-      "set VIPD_PREVIOUS_PACKAGE to the absolute path of the previous version's .deb")
     currentPackage = try Packages.find(".deb")
     file = try DocumentationPage.swarmExample()
   }
@@ -51,6 +47,40 @@ struct UpgradeTests {
       }
     }
     #expect(responders == ["n1"])
+  }
+
+  @Test("An upgrade and a downgrade keep a timed drain, a pin, and the history")
+  func storedState() async throws {
+    let responders = try await withClients(of: file) { hosts in
+      for package in [currentPackage, previousPackage] {
+        // Each version writes the state that the other one must read.
+        try hosts[1].must("vipctl", "move", "n2")
+        try hosts[2].must("vipctl", "drain", "--for", "1h")
+        try await waitUntilSettled(hosts, on: "n2")
+        for host in hosts {
+          let moves = try history(of: host)
+          let remaining = try #require(try hosts[2].status().drain?.remaining)
+          try await replaceVersion(on: host, with: package, in: hosts, holder: "n2")
+
+          #expect(try moves.last?.to == "n2" && history(of: host) == moves)
+          #expect(try hosts[1].status().virtualRouters.first?.isPinned == true)
+          let stillRemaining = try #require(try hosts[2].status().drain?.remaining)
+          #expect(stillRemaining < remaining && stillRemaining > .seconds(1800))
+          #expect(try !host.must("journalctl", "--unit", "vipd*").contains("cannot read"))
+        }
+        for host in hosts.dropFirst() { try host.must("vipctl", "resume") }
+        try await waitUntilSettled(hosts)
+      }
+    }
+    #expect(responders == ["n1", "n2", "n1", "n2", "n1"])
+  }
+
+  /// The moves, and the host's own changes of role before its last move. Peers could restore only the former.
+  private func history(of host: BootedHost) throws -> [HistoryEntry] {
+    let output = try host.must("curl", "--silent", "--unix-socket", "/run/vipd/vipd.sock", "http://vipd/v1/history")
+    let record = try JSON.decode(TransitionRecord.self, from: output.utf8)
+    let lastMove = try #require(record.moves.last)
+    return record.transitions.filter { $0.time < lastMove.time }.map(HistoryEntry.init) + record.moves
   }
 
   /// Runs `body` on hosts with the previous version, and expects that no request fails and no open connection breaks.
@@ -94,12 +124,12 @@ struct UpgradeTests {
     try host.write(text, to: "/etc/vipd/vipd.yaml")
   }
 
-  private func replaceVersion(on host: BootedHost, with package: String, in hosts: [BootedHost]) async throws {
+  private func replaceVersion(on host: BootedHost, with package: String, in hosts: [BootedHost], holder: String = "n1") async throws {
     let oldVersion = try host.status().version
     let output = try install(package, on: host)
     try #require(try installedVersion(on: host) != oldVersion, "both packages have the same version")
     #expect(try host.status().version == installedVersion(on: host), "\(output)")
-    try await waitUntilSettled(hosts)
+    try await waitUntilSettled(hosts, on: holder)
     #expect(try host.unit("NRestarts") == "0")
   }
 
@@ -112,11 +142,11 @@ struct UpgradeTests {
     try host.must("dpkg-query", "--show", "--showformat", "${Version}", "vipd")
   }
 
-  private func waitUntilSettled(_ hosts: [BootedHost]) async throws {
+  private func waitUntilSettled(_ hosts: [BootedHost], on holder: String = "n1") async throws {
     for host in hosts {
-      try await eventually(within: .seconds(60), "\(host.name) reports a reachable n1, and a ready successor") {
+      try await eventually(within: .seconds(60), "\(host.name) reports a reachable \(holder), and a ready successor") {
         guard let address = try host.status().summary.addresses.first else { return false }
-        return address.holders == ["n1"] && address.state == .reachable && address.isReady
+        return address.holders == [holder] && address.state == .reachable && address.isReady
       }
     }
   }
