@@ -187,7 +187,7 @@ struct HookTests {
     let target = TargetRole(
       virtualRouter: "r", digest: "", node: "n1", role: .active, from: .backup, priority: 100, reason: "", peer: nil,
       lease: nil, controlSocket: "")
-    guard case .follow(let next) = Job.follow(target).continued(after: Job.Result(HookProgress(isRunning: isRunning)))
+    guard case .follow(let next) = Job.follow(target).continued(after: .hooks(HookProgress(isRunning: isRunning)))
     else {
       Issue.record("the job has changed its kind")
       return

@@ -143,7 +143,8 @@ struct StoredFormatTests {
   @Test("A line that a power failure has cut off is skipped in silence, wherever the cut is")
   func cutHistory() throws {
     let good = try LastRelease.lines("history.jsonl")
-    let remains = (1..<good[2].count).flatMap { [good[2].prefix($0), good[2].suffix($0)] } + ["\0\0\0", "{\0\0}"]
+    let pieces = (1..<good[2].count).flatMap { [String(good[2].prefix($0)), String(good[2].suffix($0))] }
+    let remains = pieces + ["\0\0\0", "{\0\0}"]
     let (entries, errors) = try openHistory("\(good[0])\n\(remains.joined(separator: "\n"))\n\(good[1])\n{")
     #expect(entries.count == 2 && errors == [])
   }
