@@ -164,6 +164,19 @@ import TextOutput
     #expect(warnings == (path.map { ["\($0): permission denied"] } ?? []))
   }
 
+  @Test("A write that fails halfway reports its cause, and leaves no file")
+  func shortWrite() async throws {
+    let run = try await run("prlimit --fsize=10 \(Self.convert) --output vipd.yaml || echo status $?", "ls")
+    #expect(run.output == "status 1\nin\n")
+    #expect(run.errors.hasSuffix("vipd.yaml: file too large\n"))
+  }
+
+  @Test("A strict umask applies to the output")
+  func strictUmask() async throws {
+    let run = try await run("umask 077", Self.convert + " --output vipd.yaml", "stat --format %a vipd.yaml")
+    #expect(run.output == "600\n")
+  }
+
   @Test("There is no note about the mode without --output")
   func standardOutput() async throws {
     let run = try await run("chmod 600 in/main.conf", Self.convert)

@@ -5,6 +5,7 @@ import Doctor
 import Glibc
 import HostTools
 import NetworkTypes
+import SystemPackage
 import TextOutput
 
 /// vipctl convert: converts the keepalived.conf of several hosts to one cluster file, and reports everything that
@@ -65,7 +66,7 @@ struct ConvertCommand: ParsableCommand {
     guard let configuration = conversion.configuration else { throw CommandFailure("no cluster file was generated") }
     let privateInput = inputs.privatePaths.withLock { $0.first }.map { "not everyone can read \($0)" }
     let causeOfPrivacy = configuration.signing == nil ? privateInput : "`signing` may contain keys"
-    try write(conversion.text, mode: causeOfPrivacy == nil ? 0o644 : 0o600)
+    try write(conversion.text, permissions: FilePermissions(rawValue: causeOfPrivacy == nil ? 0o644 : 0o600))
     if let output, let causeOfPrivacy {
       let advice = "after you copy it to a node, let vipd read it: \(ClusterFile.repair(ClusterFile.standardPath))"
       Terminal.report("note: \(output) has mode 600, because \(causeOfPrivacy) (\(advice))")
@@ -121,13 +122,12 @@ struct ConvertCommand: ParsableCommand {
     return addresses
   }
 
-  private func write(_ text: String, mode: mode_t) throws {
+  private func write(_ text: String, permissions: FilePermissions) throws {
     guard let output else { return Terminal.write(text) }
-    let descriptor = open(output, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, mode)
-    defer { close(descriptor) }
-    let bytes = Array(text.utf8)
-    guard descriptor >= 0, Glibc.write(descriptor, bytes, bytes.count) == bytes.count else {
-      throw CommandFailure("\(output): \(systemError(errno))")
+    do {
+      try NewFile(text: text, permissions: permissions, obeysUmask: true).write(to: output)
+    } catch let error as Errno {
+      throw CommandFailure("\(output): \(systemError(error.rawValue))")
     }
   }
 }

@@ -7,6 +7,8 @@ import SystemPackage
 struct NewFile {
   var text: String
   var permissions: FilePermissions = [.ownerReadWrite, .groupRead, .otherRead]
+  /// False for a file that vipd must be able to read despite a strict umask.
+  var obeysUmask: Bool = false
   /// Nil for the user who runs vipctl.
   var owner: Account?
 
@@ -19,12 +21,16 @@ struct NewFile {
 
   /// - Throws: `Errno`, which is `fileExists` if there is such a file.
   func write(to path: String) throws {
-    let file = try FileDescriptor.open(
-      path, .writeOnly, options: [.create, .exclusiveCreate, .closeOnExec], permissions: permissions)
+    // At a limit on the size of files, this signal would end vipctl before it removes the incomplete file.
+    signal(SIGXFSZ, SIG_IGN)
+    // A `FilePath` would drop a slash at the end, and so create a file where the path asks for a directory.
+    let file = try path.withCString { path in
+      try FileDescriptor.open(
+        path, .writeOnly, options: [.create, .exclusiveCreate, .closeOnExec], permissions: permissions)
+    }
     do {
       try file.closeAfter {
-        // A strict umask must not keep vipd from reading the file.
-        try require(fchmod(file.rawValue, permissions.rawValue))
+        if !obeysUmask { try require(fchmod(file.rawValue, permissions.rawValue)) }
         if let owner { try require(fchown(file.rawValue, owner.id, owner.group)) }
         try file.writeAll(text.utf8)
         try require(fsync(file.rawValue))
