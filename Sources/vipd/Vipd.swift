@@ -10,8 +10,7 @@ import TextOutput
 @main
 enum Program {
   static func main() {
-    let name = CommandLine.arguments.first?.split(separator: "/").last
-    if name == "vipctl" { runVipctl() }
+    if CommandLine.arguments.first?.baseName == "vipctl" { runVipctl() }
     Vipd.main()
   }
 }

@@ -6,6 +6,7 @@ import ControlAPI
 import Glibc
 import HostTools
 import SystemPackage
+import TextOutput
 
 /// A listening Unix socket.
 ///
@@ -78,8 +79,8 @@ public struct ControlSocket: Sendable, Hashable {
   }
 
   fileprivate static func directory(of path: String) -> String {
-    guard let slash = path.lastIndex(of: "/") else { return "." }
-    return slash == path.startIndex ? "/" : String(path[..<slash])
+    let prefix = path.directoryPrefix ?? "./"
+    return prefix == "/" ? prefix : String(prefix.dropLast())
   }
 
   /// Opens the directory of `path`, which is created if it is missing, and locks it until the descriptor is closed.

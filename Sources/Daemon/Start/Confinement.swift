@@ -21,7 +21,7 @@ enum Confinement {
   ///   - written: files that it changes.
   /// - Throws: If the host is short of files or memory. A rule that is missing now would be missing for good.
   static func apply(reading read: [String], writing written: [String], _ logger: Logger) throws(ControlFailure) {
-    let files = try read + read.map(resolved) + mappedFiles()
+    let files = try read + read.map(\.resolvingLinks) + mappedFiles()
     let rules = file_rules_create()
     guard rules >= 0 else {
       try rejectShortage(errno)
@@ -55,14 +55,5 @@ enum Confinement {
     }
   }
 
-  private static func resolved(_ path: String) -> String {
-    guard let real = realpath(path, nil) else { return path }
-    defer { free(real) }
-    return String(cString: real)
-  }
-
-  private static func directory(of path: String) -> String {
-    guard let lastSlash = path.lastIndex(of: "/") else { return "." }
-    return String(path[...lastSlash])
-  }
+  private static func directory(of path: String) -> String { path.directoryPrefix ?? "." }
 }

@@ -6,6 +6,7 @@ import HostTools
 import NetworkTypes
 import Synchronization
 import SystemPackage
+import TextOutput
 
 /// A descriptor that becomes readable when something on this host changes.
 ///
@@ -60,7 +61,7 @@ public final class ChangeWatch: Sendable {
     // The way to the target of a symbolic link may lead through any file in the directory.
     let name = isLink ? nil : path.utf8.split(separator: UInt8(ascii: "/")).last.map(Array.init)
     let watch = ChangeWatch(inotify_init1(CInt(IN_NONBLOCK | IN_CLOEXEC)), name: name)
-    let directory = path.lastIndex(of: "/").map { String(path[...$0]) } ?? "."
+    let directory = path.directoryPrefix ?? "."
     let events = IN_CREATE | IN_DELETE | IN_MOVED_TO | IN_MOVED_FROM | IN_CLOSE_WRITE
     guard let watch, watch.add(directory, events) else { return nil }
     // The target may be in another directory. Its link count changes if another file replaces it.

@@ -67,7 +67,7 @@ public enum Terminal {
     writeToStandardError("\(programName): " + printableLines(text.hidingPasswords).joined(separator: "\n"))
   }
 
-  private static var programName: Substring { CommandLine.arguments.first?.split(separator: "/").last ?? "" }
+  private static var programName: String { CommandLine.arguments.first?.baseName ?? "" }
 
   /// Writes to standard error.
   public static func writeToStandardError(_ text: String, terminator: String = "\n") {

@@ -84,9 +84,7 @@ final class DockerSocketGuard: Sendable {
 
   /// Whether systemd may listen on the socket. A container must assume that.
   private var mayBeSocketActivated: Bool {
-    guard let resolved = realpath(path, nil) else { return false }
-    defer { free(resolved) }
-    guard String(cString: resolved).hasSuffix("/docker.sock") else { return false }
+    guard path.realPath?.hasSuffix("/docker.sock") == true else { return false }
     return Self.isInContainer || table.status(of: 1)?.kernelName == Array("systemd".utf8)
   }
 

@@ -80,15 +80,8 @@ public struct ScriptValidation: Sendable {
   private var hiddenProgram: String? {
     guard user == nil else { return nil }
     let program = ScriptCommand(command).programOfShellLine ?? command[0]
-    let executables = [program, Self.resolvingLinks(in: program)] + interpreterLine(of: program).prefix(1)
+    let executables = [program, program.resolvingLinks] + interpreterLine(of: program).prefix(1)
     return executables.lazy.compactMap(sandboxProblem).first
-  }
-
-  /// The absolute path without symbolic links; `path` itself if it cannot be resolved.
-  public static func resolvingLinks(in path: String) -> String {
-    guard let resolved = realpath(path, nil) else { return path }
-    defer { free(resolved) }
-    return String(cString: resolved)
   }
 
   /// Why the script may not run as `account`; nil if it may, or if it names no user.

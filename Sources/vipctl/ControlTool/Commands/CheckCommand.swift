@@ -68,7 +68,7 @@ struct CheckCommand: AsyncParsableCommand {
   }
 
   private static func isInstalled(_ file: String) -> Bool {
-    ScriptValidation.resolvingLinks(in: file) == ScriptValidation.resolvingLinks(in: ClusterFile.standardPath)
+    file.resolvingLinks == ClusterFile.standardPath.resolvingLinks
   }
 
   private static func examine(_ script: ClusterConfiguration.Script) -> [ProgramChecks.Finding] {

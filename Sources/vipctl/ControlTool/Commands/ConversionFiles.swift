@@ -24,7 +24,7 @@ final class ConversionFiles: Sendable {
     var file = stat()
     let hasPublicMode = stat(path, &file) == 0 && file.st_mode & (S_IRGRP | S_IROTH) == S_IRGRP | S_IROTH
     // A relative path would skip the directories above the working directory.
-    let absolutePath = ScriptValidation.resolvingLinks(in: path)
+    let absolutePath = path.resolvingLinks
     let isPublic = hasPublicMode && canRead(absolutePath, user: Self.unusedID, group: Self.unusedID) != false
     if !isPublic { privatePaths.withLock { $0.append(path) } }
   }
@@ -71,11 +71,11 @@ final class ConversionFiles: Sendable {
   /// As for includes, /etc/keepalived means the directory of the main file.
   private func localPath(of path: String, in script: ScriptInspector.Script) -> String {
     if isOwn(script.mainFile) { return path }
-    let base = directory(of: script.mainFile) ?? ""
-    let name = String(path.split(separator: "/").last ?? "")
+    let base = script.mainFile.directoryPrefix ?? ""
+    let name = path.baseName
     let relativePath = partBelowKeepalivedDirectory(of: path)
     var copies = [base + (relativePath ?? path), base + name]
-    if relativePath == nil { copies.append((directory(of: script.file) ?? "") + name) }
+    if relativePath == nil { copies.append((script.file.directoryPrefix ?? "") + name) }
     let hiddenCopy = copies.first { !fileExists($0) && errno == EACCES }
     return copies.first(where: fileExists) ?? hiddenCopy ?? path
   }
@@ -118,10 +118,10 @@ final class ConversionFiles: Sendable {
     }
     let copies = files(matching: escapedDirectory(of: main) + relativePattern)
     // The directory ends before the first wildcard, and before braces that have a slash inside.
-    let subdirectory = directory(of: relativePattern.replacing(#/([*?\[]|\{[^}]*/).*/#, with: "")) ?? ""
+    let subdirectory = relativePattern.replacing(#/([*?\[]|\{[^}]*/).*/#, with: "").directoryPrefix ?? ""
     if copies.isEmpty, paths(matching: escapedDirectory(of: main) + subdirectory).isEmpty {
       let cure = "copy it from the host for `include \(pattern)`; if the host has none, an empty one will do"
-      recordFailure(of: (directory(of: main) ?? "") + subdirectory, "no such directory (\(cure))")
+      recordFailure(of: (main.directoryPrefix ?? "") + subdirectory, "no such directory (\(cure))")
     }
     return copies
   }
@@ -132,7 +132,7 @@ final class ConversionFiles: Sendable {
   }
 
   private func resolvedDirectory(of file: String) -> String {
-    ScriptValidation.resolvingLinks(in: directory(of: file) ?? ".")
+    (file.directoryPrefix ?? ".").resolvingLinks
   }
 
   /// What follows /etc/keepalived/ in a path, under any prefix of an installation; nil if the path is elsewhere.
@@ -141,7 +141,7 @@ final class ConversionFiles: Sendable {
   }
 
   private func escapedDirectory(of file: String) -> String {
-    (directory(of: file) ?? "./").replacing(#/[\\*?\[{}]/#) { "\\" + $0.output }
+    (file.directoryPrefix ?? "./").replacing(#/[\\*?\[{}]/#) { "\\" + $0.output }
   }
 
   private func files(matching pattern: String) -> [KeepalivedSource] {
@@ -191,10 +191,4 @@ final class ConversionFiles: Sendable {
   }
 
   private func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }
-
-  /// The directory in a path, with its final slash; nil if the path is only a name.
-  private func directory(of file: String) -> String? {
-    guard let slash = file.lastIndex(of: "/") else { return nil }
-    return String(file[...slash])
-  }
 }

@@ -1,4 +1,5 @@
 import Configuration
+import TextOutput
 
 /// Converts the commands of checks and notify scripts. keepalived starts them without a shell, and as root unless the
 /// file names a user.
@@ -209,9 +210,4 @@ struct ScriptConverter {
   private static func absolute(_ words: [String]) -> [String] {
     words[0].hasPrefix("/") ? words : ["/usr/bin/env"] + words
   }
-}
-
-extension String {
-  /// The last component of a path.
-  var baseName: String { String(split(separator: "/").last ?? "") }
 }

@@ -4,6 +4,8 @@
 // A condition limits a line to one host (`@host …`) or to all other hosts (`@^host …`). A parameter is defined with
 // `$NAME=VALUE`, and used as `$NAME`. A sequence (`~SEQ`, `~LST`) repeats a line.
 
+import TextOutput
+
 /// The text of one file.
 public struct KeepalivedSource: Sendable, Hashable {
   /// The path that the user gave, or that an `include` found.
@@ -54,7 +56,7 @@ struct KeepalivedLineReader {
     }
     includeStack.append(source.file)
     let outerDirectory = parameters["_PWD"]
-    parameters["_PWD"] = source.file.lastIndex(of: "/").map { String(source.file[..<$0]) } ?? "."
+    parameters["_PWD"] = String(source.file.directoryPrefix?.dropLast() ?? ".")
     defer {
       includeStack.removeLast()
       parameters["_PWD"] = outerDirectory

@@ -16,7 +16,7 @@ enum NetworkManagers {
     guard let state = SmallFile.text("/run/systemd/netif/links/\(interface.index)"),
       let file = state.value(of: "NETWORK_FILE"), state.value(of: "ADMIN_STATE") != "unmanaged"
     else { return nil }
-    let name = file.split(separator: "/").last.map(String.init) ?? file
+    let name = file.baseName
     let directories = ["/usr/lib", "/usr/local/lib", "/run", "/etc"].map { "\($0)/systemd/network/\(name).d" }
     let dropIns = files(in: directories).filter { $0.name.hasSuffix(".conf") }
     // Drop-ins are sorted by name, in whatever directory; the last value counts.

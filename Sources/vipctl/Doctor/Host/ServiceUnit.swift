@@ -64,7 +64,7 @@ struct ServiceUnit {
   /// The directory around a file, such as /home, that the unit's sandbox hides; nil if vipd can see the file.
   func directory(hiding path: String) -> String? {
     guard values(of: "ProtectHome").last == "yes", values(of: "PrivateTmp").last == "yes" else { return nil }
-    return sandboxedDirectory(containing: ScriptValidation.resolvingLinks(in: path))
+    return sandboxedDirectory(containing: path.resolvingLinks)
   }
 
   private func runsAsRoot(_ key: String) -> Bool { values(of: key).contains { $0.starts(with: #/[-@:]*[+!]/#) } }
