@@ -54,16 +54,11 @@ final class PersistentFile: Sendable {
 
   deinit { try? file.close() }
 
-  /// The whole content.
+  /// The whole content. Only for the start: an append on another thread would move the file's offset.
   func read() throws(ControlFailure) -> [UInt8] {
-    var bytes: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: 65_536)
     do {
-      while true {
-        let count = try chunk.withUnsafeMutableBytes { try file.read(fromAbsoluteOffset: Int64(bytes.count), into: $0) }
-        guard count > 0 else { return bytes }
-        bytes += chunk[..<count]
-      }
+      try file.seek(offset: 0, from: .start)
+      return try file.readToEnd()
     } catch {
       throw ControlFailure("\(path): cannot read: \(error)")
     }

@@ -2,14 +2,12 @@
 
 import Configuration
 import Glibc
+import HostTools
 import NetworkTypes
 import SystemPackage
 import TextOutput
 
 extension ClusterFile {
-  /// The number of bytes that one read asks for.
-  private static let chunkSize = 65_536
-
   /// Reads a file from disk; `-` is standard input.
   /// - Throws: `UnreadableFile` if it cannot be read. Errors in the contents are in the outcome.
   public static func load(path: String, localOnly: [IPAddress: String] = [:], programs: ProgramChecks? = nil)
@@ -33,7 +31,8 @@ extension ClusterFile {
     if path != standardInputPath { try prepareForReading(file, status, path: path) }
     examine(status)
     do {
-      return try readUpToLimit(file)
+      // The parser rejects a file that exceeds the limit.
+      return try file.readToEnd(limit: maxSize)
     } catch {
       throw UnreadableFile(path: path, doing: "read", error)
     }
@@ -57,18 +56,6 @@ extension ClusterFile {
     case S_IFDIR: throw UnreadableFile(path: path, reason: "is a directory (add the name of the cluster file)")
     default: throw UnreadableFile(path: path, reason: "is not a file")
     }
-  }
-
-  /// Reads to the end of the file, or until there are more than `maxSize` bytes, which the parser then rejects.
-  private static func readUpToLimit(_ file: FileDescriptor) throws -> [UInt8] {
-    var bytes: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: chunkSize)
-    while bytes.count <= maxSize {
-      let count = try chunk.withUnsafeMutableBytes { try file.read(into: $0) }
-      if count == 0 { break }
-      bytes += chunk[..<count]
-    }
-    return bytes
   }
 }
 

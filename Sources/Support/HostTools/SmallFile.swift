@@ -8,23 +8,13 @@ import SystemPackage
 public enum SmallFile {
   /// The limit for another program's configuration or script, in bytes.
   public static let maxTextSize = 1 << 20
-  private static let chunkSize = 65_536
 
   /// The whole text of a file. Only for paths that vipd or its admin has chosen: it opens devices and pipes too, and
   /// has no limit. Nil, with `errno`, if it cannot be read.
   public static func text(_ path: String) -> String? {
     guard let file = openForReading(path, options: .closeOnExec) else { return nil }
     defer { try? file.close() }
-    var bytes: [UInt8] = []
-    var chunk = [UInt8](repeating: 0, count: chunkSize)
-    while true {
-      let count = chunk.withUnsafeMutableBytes { buffer in
-        settingErrno { try file.read(into: buffer, retryOnInterrupt: false) }
-      }
-      guard let count else { return nil }
-      if count == 0 { break }
-      bytes += chunk[..<count]
-    }
+    guard let bytes = settingErrno({ try file.readToEnd() }) else { return nil }
     return String(decoding: bytes, as: UTF8.self)
   }
 
