@@ -126,7 +126,7 @@ let package = Package(
     module(
       "Sources/Host/Hooks",
       ["HookScheduling", "HealthChecks", "HTTPClient", "Configuration", "Status", "RouterTypes", "VRRP"] + support),
-    module("Sources/Host/LinuxNetwork", ["HostTools", "NetworkTypes", "CLibnl", "CLinux"]),
+    module("Sources/Host/LinuxNetwork", ["CLibnl", "CLinux"] + support),
 
     // MARK: The programs
     module(

@@ -10,6 +10,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Synchronization
+import TextOutput
 
 /// The HTTP server that reports this node's status and accepts admins' commands.
 public final class ControlServer: Sendable {
@@ -151,7 +152,7 @@ private struct ListeningTCPSocket {
         case EACCES: " (vipd may not use ports below 1024; set a higher one in control.listen)"
         default: ""
         }
-      return ControlFailure("\(listen): cannot listen: \(String(cString: strerror(code)))\(remedy)")
+      return ControlFailure("\(listen): cannot listen: \(systemError(code))\(remedy)")
     }
     guard let address = RawSocketAddress("\(listen.address)", port: listen.port) else { throw failure(EINVAL) }
     let descriptor = socket(address.family, streamSocketType, 0)

@@ -164,7 +164,7 @@ extension ControlFailure {
       case ELOOP: " (root follows no link that another user can change; specify a path without links with --control)"
       default: ""
       }
-    self.init("\(path): \(what): \(String(cString: strerror(code)))\(remedy)")
+    self.init("\(path): \(what): \(systemError(code))\(remedy)")
   }
 }
 

@@ -6,6 +6,7 @@ import HostTools
 import Logging
 import NetworkTypes
 import Synchronization
+import TextOutput
 import VRRP
 
 /// Runs the `Reconciler` on a separate thread, and reads the kernel's links and addresses there.
@@ -299,7 +300,7 @@ func startThread(named name: String, priority: CInt, _ body: @escaping @Sendable
     if isCallerRealTime { HostThread.becomeRealTime(priority: priority) }
     body()
   }
-  precondition(thread != nil, "pthread_create: \(String(cString: strerror(errno)))")
+  precondition(thread != nil, "pthread_create: \(systemError(errno))")
 }
 
 /// The priority in SCHED_RR: above all normal threads, and below the kernel's real-time threads.

@@ -11,6 +11,7 @@ import HostTools
 import NetworkTypes
 import Synchronization
 import SystemPackage
+import TextOutput
 
 /// A single-threaded event loop. It uses the thread that calls ``run()``.
 final class EpollLoop: SerialExecutor, TaskExecutor {
@@ -63,7 +64,7 @@ final class EpollLoop: SerialExecutor, TaskExecutor {
     while !local.isStopped {
       let count = epoll_wait(epoll.number, &events, CInt(events.count), -1)
       guard count >= 0 else {
-        precondition(errno == EINTR, "epoll_wait: \(String(cString: strerror(errno)))")
+        precondition(errno == EINTR, "epoll_wait: \(systemError(errno))")
         continue
       }
       // Packets come before expired timers. Otherwise peers would look dead after a stall of this process.
@@ -190,7 +191,7 @@ struct EpollLoopFailure: Error, CustomStringConvertible {
   var operation: String
   var code: CInt
 
-  var description: String { "event loop: \(operation): \(String(cString: strerror(code)))" }
+  var description: String { "event loop: \(operation): \(systemError(code))" }
 }
 
 /// A file descriptor that is closed with its owner.

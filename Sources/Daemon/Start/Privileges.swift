@@ -5,6 +5,7 @@ import ControlAPI
 import Glibc
 import HostTools
 import Logging
+import TextOutput
 
 /// Gives each process its user and its capabilities. This happens before any other thread exists, because the kernel
 /// keeps capabilities per thread, and libcap changes only the calling one.
@@ -141,7 +142,7 @@ enum Privileges {
   /// Throws "cannot `what`" with the text of `errno`, unless the result of a system call is 0.
   private static func attempt(_ what: String, _ result: CInt) throws(ControlFailure) {
     guard result != 0 else { return }
-    throw ControlFailure("cannot \(what): \(String(cString: strerror(errno)))")
+    throw ControlFailure("cannot \(what): \(systemError(errno))")
   }
 }
 
@@ -152,11 +153,11 @@ enum RealTime {
   static func request(_ logger: Logger) {
     // The service manager may have set it already.
     if !is_real_time(), become_real_time(realTimePriority) != 0 {
-      let cause = String(cString: strerror(errno))
+      let cause = systemError(errno)
       logger.notice("no real-time scheduling: \(cause) (needs CAP_SYS_NICE or LimitRTPRIO); continuing without")
     }
     if lock_memory() != 0 {
-      let cause = String(cString: strerror(errno))
+      let cause = systemError(errno)
       logger.notice(
         "memory is not locked: \(cause) (needs CAP_SYS_RESOURCE or LimitMEMLOCK=infinity); continuing without")
     }

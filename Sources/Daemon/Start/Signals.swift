@@ -4,6 +4,7 @@ import CLinux
 import ControlAPI
 import Glibc
 import SystemPackage
+import TextOutput
 
 /// A descriptor that is readable when a signal has arrived.
 struct SignalDescriptor: Sendable {
@@ -13,7 +14,7 @@ struct SignalDescriptor: Sendable {
   static func open() throws(ControlFailure) -> SignalDescriptor {
     signal(SIGPIPE, SIG_IGN)
     let descriptor = clinux_signals_as_bytes(handled, CInt(handled.count))
-    guard descriptor >= 0 else { throw ControlFailure("cannot receive signals: \(String(cString: strerror(errno)))") }
+    guard descriptor >= 0 else { throw ControlFailure("cannot receive signals: \(systemError(errno))") }
     return SignalDescriptor(number: descriptor)
   }
 

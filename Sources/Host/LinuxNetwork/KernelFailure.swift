@@ -2,6 +2,7 @@
 
 import Glibc
 import NetworkTypes
+import TextOutput
 
 /// An operation that can fail, and how to fix its errors.
 struct KernelOperation {
@@ -80,7 +81,7 @@ struct KernelOperation {
 extension HostNetworkFailure {
   /// - Parameter explanation: the kernel's error message, if it sent one in addition to the number.
   init(_ attempt: KernelOperation, on subject: String, code: Int32, explanation: String? = nil) {
-    var cause = String(cString: strerror(code)).lowercasingFirst
+    var cause = systemError(code)
     if let explanation { cause += ": " + explanation.lowercasingFirst }
     self.init(
       subject: subject, operation: attempt.operation, cause: cause,

@@ -104,7 +104,7 @@ struct ChannelTests {
             && text.contains("another program on this host uses it")
         }
       }
-      #expect(try cluster.daemon("n1").log.contains("127.0.0.1:9112: cannot listen: Address already in use"))
+      #expect(try cluster.daemon("n1").log.contains("127.0.0.1:9112: cannot listen: address already in use"))
       user.kill()
       try await waitForReports(cluster, by: ["udp", "ethernet"])
       try await cluster.wait(until: "the problem has ended") { try cluster.status("n2").summary.problems == [] }
