@@ -90,13 +90,12 @@ enum ControlRoute: String, CaseIterable, Sendable {
   func refusal(ofHost header: String?) -> ControlResponse? {
     let isForMonitoring = self == .health || self == .metrics
     guard !isForMonitoring, let header else { return nil }
-    let isIPv6Address = header.hasPrefix("[")
-    let host = String(header.prefix { $0 != ":" })
+    let (host, isIPv6Address, _) = HostAndPort.split(header[...])
     let hasDomain = !isIPv6Address && host.contains(".") && IPAddress(host) == nil
     guard hasDomain else { return nil }
     return .refusal(
       .misdirectedRequest,
-      "\(Self.shortened(host)): vipd shows this only under an IP address, or a name without a domain")
+      "\(Self.shortened(String(host))): vipd shows this only under an IP address, or a name without a domain")
   }
 
   /// Shortens a path for an error message, since clients can send any text.

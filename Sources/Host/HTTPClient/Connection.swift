@@ -4,6 +4,7 @@ import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import NetworkTypes
 import Synchronization
 import TextOutput
 
@@ -15,7 +16,7 @@ public enum ServiceEndpoint: Sendable, Hashable, CustomStringConvertible {
   /// `host:port`, as in a URL, or the path of the Unix socket.
   public var description: String {
     switch self {
-    case .tcp(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
+    case .tcp(let host, let port): HostAndPort(host: host, port: port).description
     case .unix(let path): path
     }
   }

@@ -43,18 +43,11 @@ public struct TLSVerifier: Sendable {
   /// The name in the certificate; nil if unknown, and then every certificate is rejected.
   func peer(at endpoint: ServiceEndpoint) -> String? {
     switch (name, endpoint) {
-    case (let name?, _): Self.withoutPort(name)
+    // A Host header can have a port, and brackets around an IPv6 address (RFC 9110 §7.2); a certificate has neither.
+    case (let name?, _): Self.withoutRootDot(HostAndPort.split(name[...]).host)
     case (nil, .tcp(let host, _)): Self.withoutRootDot(host[...])
     case (nil, .unix): nil
     }
-  }
-
-  /// A Host header can have a port, and brackets around an IPv6 address (RFC 9110 §7.2); a certificate has neither.
-  private static func withoutPort(_ host: String) -> String {
-    if host.hasPrefix("["), let end = host.firstIndex(of: "]") { return String(host[..<end].dropFirst()) }
-    let parts = host.split(separator: ":", omittingEmptySubsequences: false)
-    let hasPort = parts.count == 2 && UInt16(parts[1]) != nil
-    return withoutRootDot(hasPort ? parts[0] : host[...])
   }
 
   /// Names in TLS (RFC 6066 §3) and in certificates do not have the trailing dot.

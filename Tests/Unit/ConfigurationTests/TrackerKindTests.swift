@@ -1,3 +1,4 @@
+import NetworkTypes
 import Testing
 
 @testable import Configuration
@@ -26,12 +27,12 @@ struct TrackerKindTests {
 
   @Test("http: a URL, or all settings")
   func http() throws {
-    let service = ClusterConfiguration.Service(host: "127.0.0.1", port: 8080)
+    let service = HostAndPort(host: "127.0.0.1", port: 8080)
     #expect(
       try kind("http: http://127.0.0.1:8080/ping?x=1").kind == .http(.init(service, target: "/ping?x=1")))
     #expect(
       try kind("http: 'https://[::1]'").kind
-        == .http(.init(ClusterConfiguration.Service(host: "::1", port: 443), isSecure: true)))
+        == .http(.init(HostAndPort(host: "::1", port: 443), isSecure: true)))
     var all = ClusterConfiguration.HTTPCheck(service, isSecure: true, target: "/")
     all.socket = "/run/proxy.sock"
     all.method = "POST"

@@ -1,5 +1,6 @@
 import Glibc
 import NIOCore
+import NetworkTypes
 import Synchronization
 import TestTraits
 import Testing
@@ -147,7 +148,7 @@ struct ServiceTrackerTests {
     // A socket that is bound but does not listen, so that no other process can use the port.
     let holder = socket(AF_INET, CInt(SOCK_STREAM.rawValue), 0)
     defer { close(holder) }
-    let refusing = ClusterConfiguration.Service(host: "127.0.0.1", port: try boundPort(of: holder))
+    let refusing = HostAndPort(host: "127.0.0.1", port: try boundPort(of: holder))
     for kind in [ClusterConfiguration.TrackerKind.http(.init(refusing)), .tcp(refusing)] {
       let report = try await firstReport(kind)
       #expect(report.isUp == false && report.detail == "\(refusing): connection refused")
@@ -192,13 +193,13 @@ struct ServiceTrackerTests {
   func slowNameServer() async throws {
     let lookup = ServiceEndpoint.group.next().makePromise(of: [SocketAddress].self)
     HostLookup.open.withLock { $0["slow.example"] = lookup.futureResult }
-    let slow = ClusterConfiguration.Service(host: "slow.example", port: 80)
+    let slow = HostAndPort(host: "slow.example", port: 80)
     for kind in [ClusterConfiguration.TrackerKind.http(.init(slow)), .tcp(slow)] {
       let report = try await firstReport(kind, timeout: .milliseconds(100))
       #expect(report.timeouts == 1 && report.detail == "no response within 100 ms")
     }
     let server = try await StandInServer { _ in .answer(200, "") }
-    let local = ClusterConfiguration.Service(host: "localhost", port: server.port)
+    let local = HostAndPort(host: "localhost", port: server.port)
     #expect(try await firstReport(.tcp(local)).isUp == true)
     HostLookup.open.withLock { $0["slow.example"] = nil }
     lookup.succeed([])

@@ -3,6 +3,7 @@ import Glibc
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import NetworkTypes
 import Synchronization
 import Testing
 
@@ -45,7 +46,7 @@ final class StandInServer: Sendable {
   var port: UInt16 { UInt16(channel.localAddress?.port ?? 0) }
   /// The server's address, if it listens on a TCP port.
   var endpoint: ServiceEndpoint { .tcp(host: "127.0.0.1", port: port) }
-  var service: ClusterConfiguration.Service { .init(host: "127.0.0.1", port: port) }
+  var service: HostAndPort { .init(host: "127.0.0.1", port: port) }
 
   /// - Parameters:
   ///   - socket: path of a Unix socket. Default: a TCP port on 127.0.0.1.

@@ -71,7 +71,7 @@ public struct ClusterConfiguration: Sendable, Hashable {
     public static let standard = Endpoint(address: .v4(IPv4Address(rawValue: 0x7f00_0001)), port: 9112)
 
     /// `127.0.0.1:9112`, `[::1]:9112`
-    public var description: String { Service(host: "\(address)", port: port).description }
+    public var description: String { HostAndPort(host: "\(address)", port: port).description }
   }
 }
 

@@ -68,7 +68,7 @@ extension ClusterConfiguration.TrackerKind {
   }
 
   /// The host and port that the tracker connects to; nil if it opens no TCP connection.
-  public var target: ClusterConfiguration.Service? {
+  public var target: HostAndPort? {
     switch self {
     case .http(let check): check.socket == nil ? check.service : nil
     case .tcp(let service): service

@@ -8,7 +8,7 @@ extension ClusterConfiguration {
     case process(ProcessCheck)
     case script(ScriptCheck)
     case http(HTTPCheck)
-    case tcp(Service)
+    case tcp(HostAndPort)
     /// A systemd unit, which must have a process.
     case unit(String)
     case file(FileCheck)
@@ -110,7 +110,7 @@ extension ClusterConfiguration {
   /// Succeeds if a web server responds as expected.
   public struct HTTPCheck: Sendable, Hashable {
     /// The URL's host and port.
-    public var service: Service
+    public var service: HostAndPort
     /// A Unix socket to connect to instead of the service's address.
     public var socket: String?
     /// Whether the URL's scheme is `https`.
@@ -129,23 +129,11 @@ extension ClusterConfiguration {
 
     public static let standardStatuses = [200...399]
 
-    public init(_ service: Service, isSecure: Bool = false, target: String = "/") {
+    public init(_ service: HostAndPort, isSecure: Bool = false, target: String = "/") {
       self.service = service
       self.isSecure = isSecure
       self.target = target
     }
-  }
-
-  /// A host and a TCP port.
-  public struct Service: Sendable, Hashable {
-    /// A name, or an address without brackets.
-    public var host: String
-    public var port: UInt16
-
-    public var isLoopback: Bool { host.lowercased() == "localhost" || IPAddress(host)?.isLoopback == true }
-
-    /// The host if it can be the name of a site; nil for an address, and for localhost.
-    public var siteName: String? { isLoopback || IPAddress(host) != nil ? nil : host }
   }
 
   /// Succeeds while the file exists, or contains a number.
@@ -209,8 +197,11 @@ extension ClusterConfiguration {
   }
 }
 
-extension ClusterConfiguration.Service: CustomStringConvertible {
-  public var description: String { host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)" }
+extension HostAndPort {
+  public var isLoopback: Bool { host.lowercased() == "localhost" || IPAddress(host)?.isLoopback == true }
+
+  /// The host if it can be the name of a site; nil for an address, and for localhost.
+  public var siteName: String? { isLoopback || IPAddress(host) != nil ? nil : host }
 }
 
 extension ClusterConfiguration.HTTPCheck {

@@ -117,7 +117,7 @@ extension ClusterConfiguration.Control {
     text in
     // `off` is valid and means no endpoint, while a plain nil rejects the text.
     if text == "off" { return .some(nil) }
-    guard let service = try? ClusterConfiguration.Service(text[...], standardPort: nil),
+    guard let service = try? HostAndPort(text[...], standardPort: nil),
       let address = IPAddress(service.host)
     else { return nil }
     return ClusterConfiguration.Endpoint(address: address, port: service.port)

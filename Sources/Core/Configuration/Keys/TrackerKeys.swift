@@ -151,7 +151,7 @@ extension ClusterConfiguration.Tracker {
     if case .shell(let line) = check { line.yaml } else { Format.command.write(check.words) }
   }
 
-  private static let serviceFormat = Format<ClusterConfiguration.Service>.text("a host and a port") { text in
+  private static let serviceFormat = Format<HostAndPort>.text("a host and a port") { text in
     if let port = UInt16(text), port > 0 { return .init(host: "127.0.0.1", port: port) }
     return try? .init(text[...], standardPort: nil)
   }
@@ -344,8 +344,8 @@ extension ClusterConfiguration.HTTPCheck {
     let authority = rest.prefix { $0 != "/" && $0 != "?" }
     let target = rest[authority.endIndex...]
     let isSecure = scheme == "https://"
-    do throws(ClusterConfiguration.Service.Flaw) {
-      let service = try ClusterConfiguration.Service(authority, standardPort: standardPort(isSecure: isSecure))
+    do throws(HostAndPort.Flaw) {
+      let service = try HostAndPort(authority, standardPort: standardPort(isSecure: isSecure))
       return Self(service, isSecure: isSecure, target: target.hasPrefix("/") ? String(target) : "/\(target)")
     } catch {
       let hint = text.contains("@") ? "a user and a password are not supported (use a script)" : nil
@@ -370,7 +370,7 @@ extension ClusterConfiguration.HTTPCheck {
   }
 }
 
-extension ClusterConfiguration.Service {
+extension HostAndPort {
   /// The wrong part of `HOST:PORT`. The raw value follows the words "must be a URL".
   enum Flaw: String, Error {
     case host = "with a valid host name or address"
@@ -384,20 +384,15 @@ extension ClusterConfiguration.Service {
   init(_ text: Substring, standardPort: UInt16?) throws(Flaw) {
     if text.contains("@") { throw .user }
     if text.contains("$") { throw .placeholder }
-    var host = text
-    var port = standardPort
-    if let colon = text.lastIndex(of: ":"), !text.hasSuffix("]") {
-      host = text[..<colon]
-      port = UInt16(text[text.index(after: colon)...])
-    }
-    if host.hasPrefix("["), host.hasSuffix("]") {
-      host = host.dropFirst().dropLast()
+    let (host, isInBrackets, portText) = Self.split(text)
+    if isInBrackets {
       if host.contains("%") { throw .zone }
       guard IPAddress(host)?.family == .ipv6 else { throw .host }
     } else {
       // Docker's names have underscores, although RFC 1123 §2.1 does not allow them.
       guard !host.isEmpty, String(host).isAlphanumeric(orIn: "-._") else { throw .host }
     }
+    let port = if let portText { UInt16(portText) } else { standardPort }
     guard let port, port > 0 else { throw .port }
     self.init(host: String(host), port: port)
   }

@@ -59,7 +59,7 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
 
   public init(_ summary: Connections.Summary, failure: HostNetworkFailure?, at now: Instant) {
     func text(_ address: IPAddress, _ port: UInt16) -> String {
-      address.family == .ipv4 ? "\(address):\(port)" : "[\(address)]:\(port)"
+      HostAndPort(host: "\(address)", port: port).description
     }
     open = summary.open
     old = summary.old?.count ?? 0

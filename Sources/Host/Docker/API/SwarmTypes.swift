@@ -1,5 +1,7 @@
 // What Docker says about a Swarm. Each type has only the fields that vipd reads. Times are as in RFC 3339.
 
+import NetworkTypes
+
 /// `Swarm` in the response to `GET /info`.
 public struct SwarmInfo: Decodable, Sendable {
   var nodeID: String?
@@ -17,7 +19,7 @@ public struct SwarmInfo: Decodable, Sendable {
 
   /// The addresses that the Swarm uses for this node and for the managers.
   public var nodeAddresses: [String] {
-    let managers = (remoteManagers ?? []).map(\.addr.withoutPort)
+    let managers = (remoteManagers ?? []).map { String(HostAndPort.split($0.addr[...]).host) }
     return [nodeAddr].compactMap(\.self) + managers
   }
 }
@@ -125,12 +127,5 @@ struct SwarmTask: Decodable, Sendable {
   struct Status: Decodable, Sendable {
     var state: String
     var err: String?
-  }
-}
-
-extension String {
-  /// The host in `192.0.2.1:2377` or `[fd00::1]:2377`.
-  fileprivate var withoutPort: String {
-    self[..<(lastIndex(of: ":") ?? endIndex)].filter { $0 != "[" && $0 != "]" }
   }
 }

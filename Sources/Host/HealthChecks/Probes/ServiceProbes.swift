@@ -98,11 +98,11 @@ extension ClusterConfiguration.HTTPCheck {
 }
 
 struct TCPProbe: PortProbe {
-  let service: ClusterConfiguration.Service
+  let service: HostAndPort
   let timeout: Duration
   let changes: ChangeWatch?
 
-  init(service: ClusterConfiguration.Service, timeout: Duration) {
+  init(service: HostAndPort, timeout: Duration) {
     self.service = service
     self.timeout = timeout
     changes = .listeners(on: service.port)
@@ -150,7 +150,7 @@ public struct OutsideProbe: Sendable {
   }
 }
 
-extension ClusterConfiguration.Service {
+extension HostAndPort {
   fileprivate var endpoint: ServiceEndpoint { .tcp(host: host, port: port) }
 }
 

@@ -3,6 +3,7 @@ import Configuration
 import ConfigurationFiles
 import HTTPClient
 import HostTools
+import NetworkTypes
 
 /// The options for connecting to vipd.
 struct DaemonOptions: ParsableArguments {
@@ -47,10 +48,10 @@ struct DaemonOptions: ParsableArguments {
 extension ServiceEndpoint: ExpressibleByArgument {
   /// Reads `http://host` and `http://host:port`, with or without a slash at the end. IPv6 addresses are in brackets.
   public init?(argument: String) {
-    let pattern = #/http://(?:\[(?<ipv6>[^\]/?#@]+)\]|(?<host>[^:/?#@\[\]]+))(?::(?<port>\d+))?/?/#
-    let defaultPort: Substring = "9112"
-    guard let url = argument.wholeMatch(of: pattern), let host = url.ipv6 ?? url.host else { return nil }
-    guard let port = UInt16(url.port ?? defaultPort), port > 0 else { return nil }
+    guard let url = argument.wholeMatch(of: #/http://(?<authority>[^/?#@]+)/?/#) else { return nil }
+    let (host, isInBrackets, portText) = HostAndPort.split(url.authority)
+    guard !host.isEmpty, isInBrackets || !host.contains(where: ":[]".contains) else { return nil }
+    guard let port = UInt16(portText ?? "9112"), port > 0 else { return nil }
     self = .tcp(host: String(host), port: port)
   }
 }
