@@ -117,13 +117,11 @@ public struct Engine: Sendable {
     try DockerJSON.decode(type, from: try await get(target))
   }
 
-  /// `filters=…`, for a URL. The values are names and IDs, which JSON does not have to escape.
+  /// `filters=…`, for a URL.
   static func query(_ filters: Filters) -> String {
-    let fields = filters.sorted { $0.key < $1.key }.map { key, values in
-      let list = values.map { #""\#($0)""# }.joined(separator: ",")
-      return #""\#(key)":[\#(list)]"#
-    }
-    return "filters=" + "{\(fields.joined(separator: ","))}".percentEncoded()
+    // Encoding cannot fail for strings.
+    let json = (try? JSON.line(filters)) ?? ""
+    return "filters=" + json.percentEncoded()
   }
 
   private static func refusal(in response: HTTPResponse) -> ConnectionFailure {
