@@ -1,7 +1,7 @@
 // Reads and checks the cluster file, its credentials, and the cluster key. That may block.
 
 import Configuration
-import Glibc
+import HostTools
 import ProblemTypes
 
 /// A valid cluster file.
@@ -40,8 +40,7 @@ struct LoadedConfiguration: Sendable {
     files.append(RequiredFile(kind: .clusterFile, path: source.path))
     requiredFiles = files.excludingCredentials(in: Credentials.directory)
     if let problem = key.problem { hostWarnings.append(problem.sentence) }
-    // Docker creates this file in each container.
-    if access("/.dockerenv", F_OK) == 0 { hostWarnings += cluster.containerWarnings }
+    if KeyLocation.isInImage { hostWarnings += cluster.containerWarnings }
   }
 
   /// One line for each warning, for the log.

@@ -26,8 +26,8 @@ final class DockerSocketGuard: Sendable {
   /// If dockerd still runs after this time, it closed the connection for another reason.
   private static let maxStopTime = Duration.seconds(120)
 
-  /// Whether this is vipd's own container, whose /proc shows neither systemd nor dockerd.
-  private static let isInContainer = SmallFile.text("/proc/1/cmdline")?.contains("/usr/sbin/vipd") == true
+  /// Whether /proc shows only vipd's container, and so neither systemd nor dockerd. With `--pid host`, it shows both.
+  private static let isHostHidden = SmallFile.text("/proc/1/cmdline")?.contains("/usr/sbin/vipd") == true
 
   private let path: String
   private let table: ProcessTable
@@ -55,7 +55,7 @@ final class DockerSocketGuard: Sendable {
         let closedAt = state.closedAt ?? .now()
         state.closedAt = closedAt
         if .now() - closedAt < Self.maxStopTime {
-          guard Self.isInContainer else { throw Self.stopping }
+          guard Self.isHostHidden else { throw Self.stopping }
           throw ConnectionFailure(reason: "dockerd has closed the connection", code: ECONNREFUSED)
         }
       }
@@ -85,12 +85,12 @@ final class DockerSocketGuard: Sendable {
   /// Whether systemd may listen on the socket. A container must assume that.
   private var mayBeSocketActivated: Bool {
     guard path.realPath?.hasSuffix("/docker.sock") == true else { return false }
-    return Self.isInContainer || table.status(of: 1)?.kernelName == Array("systemd".utf8)
+    return Self.isHostHidden || table.status(of: 1)?.kernelName == Array("systemd".utf8)
   }
 
   /// dockerd's process; nil if none runs. If /proc cannot show that, returns PID 1 instead, because dockerd may be running.
   private func presumedDockerd() -> ProcessStatus? {
-    if Self.isInContainer { return table.status(of: 1) }
+    if Self.isHostHidden { return table.status(of: 1) }
     do {
       return try finder.withLock { try $0.find() }
     } catch {

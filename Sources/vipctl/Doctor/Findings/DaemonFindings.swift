@@ -143,8 +143,7 @@ struct DaemonFindings: Sendable {
 
   /// A command that shows whether a peer's vipd runs. An admin may have stopped it on purpose.
   private var serviceCommand: String {
-    let isInContainer = SmallFile.text("/proc/1/comm") == "vipd\n"
-    return isInContainer ? "docker node ps --no-trunc" : "systemctl status vipd"
+    KeyLocation.isInImage ? "docker node ps --no-trunc" : "systemctl status vipd"
   }
 
   /// vipd looks for edits only every 10 s, and an admin runs the doctor right after one.
