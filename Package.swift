@@ -116,7 +116,7 @@ let package = Package(
     pureModule("Sources/Core/ControlAPI", ["Status", "TextOutput"]),
 
     // MARK: Host: what touches the machine
-    module("Sources/Host/ConfigurationFiles", ["Configuration", systemPackage] + support),
+    module("Sources/Host/ConfigurationFiles", ["Configuration", "Peers", "VRRP", systemPackage] + support),
     module("Sources/Host/Watches", ["Configuration", "CLinux", systemPackage] + support),
     module("Sources/Host/Docker", ["Watches", "HTTPClient", "Configuration"] + support),
     module(
@@ -154,7 +154,7 @@ let package = Package(
       "Sources/vipctl/Doctor",
       [
         "Configuration", "Docker", "ProblemTypes", "RouterTypes", "VRRP", "Status", "HealthChecks", "LinuxNetwork",
-        "Peers", "HTTPClient", "CLinux", subprocess, systemPackage,
+        "ConfigurationFiles", "Peers", "HTTPClient", "CLinux", subprocess, systemPackage,
       ]
         + support),
 

@@ -1,4 +1,5 @@
 import Configuration
+import ConfigurationFiles
 import ControlAPI
 import Glibc
 import HostTools
@@ -70,12 +71,12 @@ enum Credentials {
     -> SimplePassword
   {
     let subject = "\(router): password: credential \(name)"
-    // Only the first line counts, because editors end it with a newline.
-    let line = try credential(name, subject).prefix { $0 != UInt8(ascii: "\n") }
-    guard let password = SimplePassword(String(decoding: line, as: UTF8.self)) else {
-      throw LoadFailure("\(subject): its first line must have 1 to 8 bytes; VRRPv2 carries 8")
+    let bytes = try credential(name, subject)
+    do throws(Secret.Flaw) {
+      return try Secret.password(in: bytes)
+    } catch {
+      throw LoadFailure("\(subject): \(error.text)")
     }
-    return password
   }
 
   private static func key(_ id: Int, from source: SigningEntry.Source) throws(LoadFailure) -> [UInt8] {
@@ -87,10 +88,11 @@ enum Credentials {
     case .file(let path):
       text = try read(path, subject, fix: "it must be readable by the user vipd, preferably in /etc/vipd")
     }
-    guard let key = SigningEntry.key(inFile: text) else {
-      throw LoadFailure("\(subject): \(SigningEntry.keyRule) (\(SigningEntry.keyCommand))")
+    do throws(Secret.Flaw) {
+      return try Secret.signingKey(in: text)
+    } catch {
+      throw LoadFailure("\(subject): \(error.text) (\(SigningEntry.keyCommand))")
     }
-    return key
   }
 
   private static func credential(_ name: String, _ subject: String) throws(LoadFailure) -> [UInt8] {

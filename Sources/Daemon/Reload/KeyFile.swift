@@ -1,3 +1,4 @@
+import ConfigurationFiles
 import Glibc
 import HostTools
 import Peers
@@ -100,14 +101,11 @@ final class KeyFile: Sendable {
   }
 
   private static func keys(in bytes: [UInt8], at path: String) throws(LoadFailure) -> ClusterKeys {
-    guard ClusterKeys.areSupported else {
-      throw LoadFailure(
-        "\(path): this host's OpenSSL lacks AES-SIV, as in FIPS mode (remove the key to use plain VRRP)")
-    }
-    do throws(ClusterKeys.InvalidText) {
-      return try ClusterKeys(text: String(decoding: bytes, as: UTF8.self))
+    do throws(Secret.Flaw) {
+      return try Secret.clusterKeys(in: bytes)
     } catch {
-      throw LoadFailure("\(path): \(error) (copy it from another node; `openssl rand -hex 32` generates a new key)")
+      let advice = error.adviceForHost ?? "copy it from another node; `openssl rand -hex 32` generates a new key"
+      throw LoadFailure("\(path): \(error.text) (\(advice))")
     }
   }
 

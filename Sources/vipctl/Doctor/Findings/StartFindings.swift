@@ -1,7 +1,7 @@
 import Configuration
+import ConfigurationFiles
 import Glibc
 import HostTools
-import Peers
 import ProblemTypes
 import TextOutput
 
@@ -47,7 +47,7 @@ public struct StartFindings {
   /// An error for each key or credential that is missing, damaged, or out of reach. The cluster key is optional.
   var keys: [Problem] {
     let signingPaths = Set(configuration.signing?.files ?? []).sorted()
-    let signingKeys = signingPaths.map { path in examineKey(at: path, flaw: flaw(inSigningKey:)) }
+    let signingKeys = signingPaths.map { path in examineKey(at: path, parse: Secret.signingKey) }
     return ([clusterKey] + signingKeys + configuration.credentialNames.map(examineCredential)).compactMap(\.self)
   }
 
@@ -56,22 +56,24 @@ public struct StartFindings {
     let isListed = unit.mayProvide(credential: "vipd-key", bySpecifier: false)
     guard let path = isListed ? unit.source(ofCredential: "vipd-key") : KeyLocation.existingPath else { return nil }
     let mayBeCredential = unit.mayProvide(credential: "vipd-key")
-    return examineKey(at: path, .noKey, isCredential: mayBeCredential, flaw: flaw(inClusterKey:))
+    return examineKey(at: path, .noKey, isCredential: mayBeCredential, parse: Secret.clusterKeys)
   }
 
   private func examineCredential(_ name: String) -> Problem? {
     if let path = unit.source(ofCredential: name) {
       let isSigningKey = configuration.signing?.sources.values.contains(.credential(name)) == true
-      return examineKey(at: path, isCredential: true) { bytes in isSigningKey ? flaw(inSigningKey: bytes) : nil }
+      if isSigningKey { return examineKey(at: path, isCredential: true, parse: Secret.signingKey) }
+      return examineKey(at: path, isCredential: true, parse: Secret.password)
     }
     guard unit.startsAsVipd, unit.isComplete, !unit.mayProvide(credential: name) else { return nil }
     return failure(
       .clusterFile, name, seen: "vipd's unit lacks this credential", advice: "add LoadCredential=\(name):PATH")
   }
 
-  /// - Parameter flaw: says what is wrong with the file's content, or returns nil.
-  private func examineKey(
-    at path: String, _ kind: Problem.Kind = .clusterFile, isCredential: Bool = false, flaw: ([UInt8]) -> String?
+  /// - Parameter parse: how vipd reads the file's content.
+  private func examineKey<Value>(
+    at path: String, _ kind: Problem.Kind = .clusterFile, isCredential: Bool = false,
+    parse: ([UInt8]) throws(Secret.Flaw) -> Value
   ) -> Problem? {
     guard !unit.mayProvide(file: path) else { return nil }
     let restore =
@@ -83,22 +85,13 @@ public struct StartFindings {
       if code == EACCES || mayBeSocket { return nil }
       return failure(kind, path, seen: "cannot read the key: \(systemError(code))", advice: restore)
     }
-    if let flaw = flaw(bytes) { return failure(kind, path, seen: flaw, advice: restore) }
+    do throws(Secret.Flaw) {
+      _ = try parse(bytes)
+    } catch {
+      return failure(kind, path, seen: error.text, advice: error.adviceForHost ?? restore)
+    }
     guard unit.startsAsVipd, !isCredential else { return nil }
     return hidden(path) ?? denied(path, kind, repair: KeyLocation.repair(path) + Self.directoryAdvice)
-  }
-
-  private func flaw(inClusterKey bytes: [UInt8]) -> String? {
-    do {
-      _ = try ClusterKeys(text: String(decoding: bytes, as: UTF8.self))
-      return nil
-    } catch {
-      return error.description
-    }
-  }
-
-  private func flaw(inSigningKey bytes: [UInt8]) -> String? {
-    SigningEntry.key(inFile: bytes) == nil ? SigningEntry.keyRule : nil
   }
 
   private func hidden(_ path: String) -> Problem? {

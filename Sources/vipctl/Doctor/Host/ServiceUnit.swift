@@ -10,11 +10,16 @@ struct ServiceUnit {
   /// False if systemctl has failed. Without root, it stops at a drop-in that only root can read.
   let isComplete: Bool
 
-  /// Reads the unit's files, because `systemctl show` does not print credentials.
+  /// Reads the unit's files. `systemctl show` does not print credentials, and `busctl` needs a D-Bus daemon, which a
+  /// host may lack.
   init() async {
     let result = await Programs.run("systemctl", ["cat", "vipd.service"])
-    isComplete = result?.isSuccess == true
-    let lines = (result?.output ?? "").replacing("\\\n", with: " ").split(separator: "\n")
+    self.init(text: result?.output ?? "", isComplete: result?.isSuccess == true)
+  }
+
+  init(text: String, isComplete: Bool) {
+    self.isComplete = isComplete
+    let lines = text.replacing("\\\n", with: " ").split(separator: "\n")
     settings = lines.compactMap { $0.wholeMatch(of: #/\s*(\w+)\s*=\s*(.*?)\s*/#) }.map { ($0.1, String($0.2)) }
   }
 

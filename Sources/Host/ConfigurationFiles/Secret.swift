@@ -1,0 +1,39 @@
+import Configuration
+import Peers
+import VRRP
+
+/// Parses the files with keys and passwords. vipd loads them with this, and vipctl predicts whether vipd would start.
+public enum Secret {
+  /// Why vipd cannot use a file's content.
+  public struct Flaw: Error {
+    public let text: String
+    /// What to do if the cause is this host, so that another copy of the file would not help.
+    public var adviceForHost: String?
+  }
+
+  public static func clusterKeys(in bytes: [UInt8]) throws(Flaw) -> ClusterKeys {
+    guard ClusterKeys.areSupported else {
+      throw Flaw(
+        text: "this host's OpenSSL lacks AES-SIV, as in FIPS mode", adviceForHost: "remove the key to use plain VRRP")
+    }
+    do throws(ClusterKeys.InvalidText) {
+      return try ClusterKeys(text: String(decoding: bytes, as: UTF8.self))
+    } catch {
+      throw Flaw(text: error.description)
+    }
+  }
+
+  public static func signingKey(in bytes: [UInt8]) throws(Flaw) -> [UInt8] {
+    guard let key = SigningEntry.key(inFile: bytes) else { throw Flaw(text: SigningEntry.keyRule) }
+    return key
+  }
+
+  public static func password(in bytes: [UInt8]) throws(Flaw) -> SimplePassword {
+    // Only the first line counts, because editors end it with a newline.
+    let line = bytes.prefix { $0 != UInt8(ascii: "\n") }
+    guard let password = SimplePassword(String(decoding: line, as: UTF8.self)) else {
+      throw Flaw(text: "its first line must have 1 to 8 bytes; VRRPv2 carries 8")
+    }
+    return password
+  }
+}
