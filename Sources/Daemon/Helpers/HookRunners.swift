@@ -49,6 +49,6 @@ struct HookRunners {
 
   private var hasDaemonRestarted: Bool {
     guard let controlSocket else { return false }
-    return RawSocketAddress(path: controlSocket)?.get("/") != nil
+    return RawSocketAddress(path: controlSocket)?.respondsToHTTP() == true
   }
 }

@@ -58,26 +58,19 @@ public struct RawSocketAddress: Sendable {
 }
 
 extension RawSocketAddress {
-  private static let maxResponseBytes = 1 << 20
-
-  /// Sends an HTTP GET request to a vipd at this address. Blocks, and starts no thread.
-  ///
-  /// - Returns: The body of the response; nil if there is none within a second.
-  public func get(_ path: String) -> ArraySlice<UInt8>? {
+  /// Whether a vipd at this address responds to an HTTP request within a second. Blocks, and starts no thread.
+  public func respondsToHTTP() -> Bool {
     let client = socket(family, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
     defer { close(client) }
     var timeout = timeval(tv_sec: 1, tv_usec: 0)
     for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
       setsockopt(client, SOL_SOCKET, option, &timeout, socklen_t(MemoryLayout<timeval>.size))
     }
-    let request = "GET \(path) HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+    let request = "GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
     guard withPointer({ connect(client, $0, $1) }) == 0,
       send(client, request, request.utf8.count, CInt(MSG_NOSIGNAL)) > 0
-    else { return nil }
-    let response = [UInt8](unsafeUninitializedCapacity: Self.maxResponseBytes) { buffer, count in
-      count = max(0, recv(client, buffer.baseAddress, buffer.count, CInt(MSG_WAITALL)))
-    }
-    guard let endOfHeaders = response.firstRange(of: "\r\n\r\n".utf8) else { return nil }
-    return response[endOfHeaders.upperBound...]
+    else { return false }
+    var firstByte: UInt8 = 0
+    return recv(client, &firstByte, 1, 0) == 1
   }
 }
