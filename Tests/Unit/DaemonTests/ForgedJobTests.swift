@@ -52,7 +52,7 @@ struct ForgedJobTests {
       let link = HelperLink(kind, logger: .init(label: "link")) { [source] in Harness.startHelper($0, source) }
       let hasEnded = Mutex(false)
       link.start("job", job) { result in
-        if case .hooks = result { return }
+        if result.hookProgress?.isRunning == true { return }
         hasEnded.withLock { $0 = true }
       }
       try await eventually("the job has ended") { hasEnded.withLock { $0 } }
