@@ -213,16 +213,16 @@ struct BootedHostsTests {
       // Only the package has changed settings on this host.
       let doctor = try host.run("vipctl", "doctor", "--listen", "1s", "--json")
       let kinds = try JSON.decode([Problem].self, from: doctor.output.utf8).map(\.kind)
-      #expect(!kinds.contains(.nonlocalBind), "\(doctor.output)")
+      #expect(!kinds.contains("ip_nonlocal_bind"), "\(doctor.output)")
       try await keepFromNetworkd(host)
 
       try host.must("systemctl", "stop", "vipd")
       let down = try host.run("vipctl", "doctor", "--listen", "0", "--json")
       let findings = try JSON.decode([Problem].self, from: down.output.utf8)
-      #expect(findings.contains { $0.kind == .daemon && $0.text == "it is enabled but inactive" }, "\(down.output)")
+      #expect(findings.contains { $0.kind == "daemon" && $0.text == "it is enabled but inactive" }, "\(down.output)")
       try host.must("systemctl", "start", "vipd")
       let up = try host.run("vipctl", "doctor", "--listen", "0", "--json")
-      #expect(try !JSON.decode([Problem].self, from: up.output.utf8).contains { $0.kind == .daemon }, "\(up.output)")
+      #expect(try !JSON.decode([Problem].self, from: up.output.utf8).contains { $0.kind == "daemon" }, "\(up.output)")
     }
   }
 
@@ -281,7 +281,7 @@ struct BootedHostsTests {
       to: "/etc/systemd/network/10-lan.network")
     func finding() throws -> Problem? {
       let output = try host.run("vipctl", "doctor", "--listen", "0", "--json").output
-      return try JSONDecoder().decode([Problem].self, from: Data(output.utf8)).first { $0.kind == .networkManager }
+      return try JSONDecoder().decode([Problem].self, from: Data(output.utf8)).first { $0.kind == "network_manager" }
     }
     func configured() async throws {
       try await eventually(within: .seconds(30), "networkd has configured eth0") {

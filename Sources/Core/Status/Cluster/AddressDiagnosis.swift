@@ -259,17 +259,14 @@ struct AddressDiagnosis {
 extension Problem {
   /// Whether clients may get no answer from the holder: another host has the address too, the holder receives nothing, or
   /// its Swarm service has no task.
-  ///
-  /// The first two stay warnings, because any host on the network can cause them with a few packets.
   func castsDoubt(on addresses: [String], of router: String, heldBy holder: String) -> Bool {
     var concernsAddress: Bool { addresses.contains { $0 == address } }
-    return switch kind {
-    // Accept a Swarm problem from any node: the holder may be a worker, which cannot see that its service has no task.
-    case .splitBrain, .swarm: virtualRouter == router
-    case .addressConflict: concernsAddress
-    case .unmanagedAddress: node != holder && concernsAddress
-    case .oneWay: node == holder && virtualRouter == nil
-    default: false
+    return switch kind.doubt {
+    case .virtualRouter: virtualRouter == router
+    case .address: concernsAddress
+    case .addressOnStandby: node != holder && concernsAddress
+    case .wholeHolder: node == holder && virtualRouter == nil
+    case nil: false
     }
   }
 }

@@ -4,11 +4,6 @@
 import ProblemTypes
 import TextOutput
 
-extension Problem {
-  /// Whether this problem says that the node `subject` does not receive the advertisements of the node `peer`.
-  fileprivate var isAboutLostAdvertisements: Bool { peer != nil }
-}
-
 extension [Problem] {
   /// The problems without those that only follow from another one.
   ///
@@ -30,18 +25,9 @@ extension [Problem] {
   var muteNodes: [String?] { filter { [.firewall, .notSent].contains($0.kind) }.map(\.node) }
 
   private func isConsequence(_ problem: Problem) -> Bool {
-    switch problem.kind {
-    case .unreadyStandby: contains { $0.isAboutLostAdvertisements && $0.subject == problem.subject }
-    case .splitBrain: contains { $0.kind == .severalHolders && $0.virtualRouter == problem.virtualRouter }
-    case .addressConflict: contains { $0.kind == .severalHolders && $0.address == problem.address }
     // Keep only one copy, because a node reports a service without tasks once for each virtual router that tracks it.
-    case .swarm: problem != worstCopy(of: problem)
-    case .missingAddress where problem.node != nil:
-      contains { other in
-        other.kind == .missingAddress && other.node == nil && other.virtualRouter == problem.virtualRouter
-      }
-    default: false
-    }
+    if problem.kind == .swarm { return problem != worstCopy(of: problem) }
+    return contains { other in problem.kind.followsFrom(problem, other) }
   }
 
   private func worstCopy(of problem: Problem) -> Problem? {

@@ -3,22 +3,13 @@ import TextOutput
 
 /// The first line of the status while something is wrong: the likeliest cause, and what it means for the addresses.
 struct Headline {
-  /// The problems that keep a node from taking over, with causes before their effects.
-  private static let nodeFaults: [Problem.Kind] = [
-    .silentNode, .stoppedNode, .crashLoop, .firewall, .nodeAddress, .blocked, .tracker, .demoted, .drainedNode,
-  ]
-  /// The problems that put an address in doubt.
-  private static let doubts: [Problem.Kind] = [
-    .splitBrain, .addressConflict, .unmanagedAddress, .partlyReachable, .neverReached,
-  ]
-
   let summary: ClusterSummary
 
   /// `web1 does not answer, so 10.0.0.100 has no standby; web2 holds it`; nil if there is no problem.
   var text: String? {
     guard let worst = summary.problems.first else { return nil }
     if worst.severity == .critical { return text(ofOutage: worst) }
-    let cause = first(of: Self.doubts + Self.nodeFaults, in: summary.problems) ?? worst
+    let cause = first(of: Problem.Kind.doubts + Problem.Kind.nodeFaults, in: summary.problems) ?? worst
     guard !summary.addresses.isEmpty else { return words(for: cause) }
     if let loss = lostStandby(after: cause) { return "\(words(for: cause)), so \(loss)\(holderClause)" }
     return "\(words(for: cause)); \(summary.verdict)\(holderClause)\(standbyClause)"
@@ -70,7 +61,7 @@ struct Headline {
     let holders = summary.addresses.flatMap(\.holders)
     let suspects = summary.problems.filter { problem in holders.isEmpty || holders.contains { $0 == problem.node } }
     // Prefer other causes to a silent node, which may have been down for days and be unrelated to this outage.
-    let causes = [.blocked, .tracker, .drainedNode] + Self.nodeFaults
+    let causes = [.blocked, .tracker, .drainedNode] + Problem.Kind.nodeFaults
     guard let cause = first(of: causes, in: suspects) else { return summary.verdict }
     return "\(summary.verdict): \(words(for: cause))"
   }
@@ -89,7 +80,7 @@ struct Headline {
   }
 
   private func lostStandby(after cause: Problem) -> String? {
-    guard Self.nodeFaults.contains(cause.kind), let node = cause.node else { return nil }
+    guard Problem.Kind.nodeFaults.contains(cause.kind), let node = cause.node else { return nil }
     let exposed = summary.addresses.filter { address in
       let isServedElsewhere = address.state >= .held && !address.holders.contains(node)
       let isConcerned = cause.virtualRouter == nil || cause.virtualRouter == address.virtualRouter
@@ -99,5 +90,15 @@ struct Headline {
     guard let first = exposed.first else { return nil }
     let subject = exposed.count == 1 ? "\(first.title) has" : "\(exposed.flatMap(\.addresses).count) addresses have"
     return exposed.allSatisfy { $0.next == nil } ? "\(subject) no standby" : "\(subject) no ready standby"
+  }
+}
+
+extension Problem {
+  /// The problem in a few words, without details that change.
+  ///
+  /// - Parameter nodes: all nodes that have this problem, if they should be named together.
+  func headline(among addresses: [AddressSummary], on nodes: [String] = []) -> String {
+    let summary = addresses.first { $0.virtualRouter == virtualRouter }
+    return kind.headline(Terms(of: self, on: nodes, addresses: summary?.title, unanswered: summary?.affectedTitle))
   }
 }

@@ -58,9 +58,8 @@ struct NodeDiagnosis {
       // If the same check passes on another node, its keys are right.
       if problem.kind == .tracker, passesOnAnyNode(tracker: problem.subject) { problem.fix.advice = nil }
       if problem.kind == .drainedNode { problem.text += closedPortWarning(for: node) }
-      // On the holder, a missing address, a failed hook, or a missing Swarm task affects clients, so it is critical.
-      let affectsService = [.failedHook, .missingAddress, .swarm].contains(problem.kind)
-      if affectsService, let router = problem.virtualRouter, held.contains(router) { problem.severity = .critical }
+      let isOnHolder = held.contains { $0 == problem.virtualRouter }
+      if isOnHolder, problem.kind.isCriticalOnHolder { problem.severity = .critical }
       return problem
     }
   }

@@ -32,7 +32,7 @@ public struct ConnectionsStatus: Codable, Sendable, Hashable {
   public var ignored: [IPAddress] = []
 
   /// What `problem` means for clients, for messages.
-  public static let consequence = "open connections break when an address moves"
+  public static let consequence: String = Problem.Kind.connections.consequence
 
   public struct Connection: Codable, Sendable, Hashable {
     /// The client's address and port.

@@ -28,8 +28,6 @@ public struct MisplacedAddress: Sendable {
     network = best
   }
 
-  public static let consequence = "clients may get no answer, especially after a failover"
-
   public var problem: Problem {
     Problem(
       .misplacedAddress, address: "\(address.ip)", subject: "\(address)",

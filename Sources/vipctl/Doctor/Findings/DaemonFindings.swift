@@ -1,5 +1,4 @@
 import Configuration
-import Glibc
 import HostTools
 import NetworkTypes
 import ProblemTypes
@@ -31,17 +30,11 @@ struct DaemonFindings: Sendable {
     return problems.filter { problem in
       // If both nodes have a mutual problem, only this node's side is shown. The advice for the other side is to run
       // the doctor there, which would only send the admin back here.
-      let isOtherSide =
-        isOnOtherNode(problem) && Self.mutualKinds.contains(problem.kind) && ownKinds.contains(problem.kind)
+      let isOtherSide = isOnOtherNode(problem) && problem.kind.isMutual && ownKinds.contains(problem.kind)
       let isExplained = known.contains { finding in explains(finding, problem) }
       return !isOtherSide && !isExplained
     }.map(finding)
   }
-
-  /// Problems between two nodes, which both report.
-  private static let mutualKinds: [Problem.Kind] = [
-    .splitBrain, .oneWay, .addressConflict, .peerMismatch, .unheardNode,
-  ]
 
   private func isOnOtherNode(_ problem: Problem) -> Bool { problem.node != nil && problem.node != status.node }
 
@@ -64,7 +57,7 @@ struct DaemonFindings: Sendable {
   private func finding(for problem: Problem) -> Problem {
     var finding = problem
     if isErrorOfThisHost(problem) { finding.severity = .error }
-    finding.consequence = consequence(of: problem)
+    finding.consequence = problem.kind.consequence
     finding.fix.commands = commands(for: problem)
     if problem.kind == .tracker {
       let keyAdvice = reportedAdvice(for: problem) ?? tracker(of: problem)?.privilegeAdvice
@@ -88,62 +81,14 @@ struct DaemonFindings: Sendable {
     }
   }
 
-  private func consequence(of problem: Problem) -> String {
-    switch problem.kind {
-    case .noHolder, .orphanedAddress: "clients get no answer"
-    case .severalPrimaries: "both may accept writes"
-    case .severalHolders, .splitBrain, .addressConflict: "clients may reach either one"
-    case .notReloaded, .restartNeeded: "vipd keeps the previous configuration"
-    case .unreadableFile: "vipd works now, but needs this file after a reboot or an upgrade"
-    case .differentFiles: "the cluster may behave differently after a failover"
-    case .connections: ConnectionsStatus.consequence
-    case .missingAddress, .unhealthyHolder, .unreachable, .partlyReachable, .neverReached: "clients may get no answer"
-    case .misplacedAddress: MisplacedAddress.consequence
-    case .stateDisk: "failover works without it, but a drained node may take the address back after a restart"
-    case .failedScript: "its work may be incomplete"
-    case .cutOff: "the others cannot reach this node"
-    case .noIPContact: "clients may not reach the node at fault, and the election ignores that"
-    case .closedPort: "the election ignores this, so the address may still move there"
-    case .unreadyStandby: "if the holder fails now, clients may get no answer"
-    case .silentNode, .stoppedNode, .plainVRRP: "it may not take over if the holder fails"
-    case .noKey, .wrongKey:
-      "the nodes cannot communicate, so moves are slower, and a broken standby goes unnoticed"
-    case .exposedSecret: "a user who has the key can move the addresses"
-    case .drainedNode: "it does not replace an unhealthy holder, nor, after --force, a dead one"
-    case .failedAlert: "you may not be told of an outage"
-    case .demoted: "it takes over only if no healthy node can"
-    case .tracker: "a node with a failed health check takes over only if no healthy node can"
-    case .stalledTracker: "the check's last result still decides which node holds the address"
-    case .unmanagedAddress: "clients may reach that host while another node is the holder"
-    default: "it may not be able to take over, or to hold its addresses"
-    }
-  }
-
-  /// Commands that show more than the problem's own text, on the node that has it.
   private func commands(for problem: Problem) -> [String] {
-    switch problem.kind {
-    case .tracker: tracker(of: problem)?.commandsToExamine ?? []
-    case .silentNode, .stoppedNode, .plainVRRP: [serviceCommand]
-    case .wrongKey: ["vipctl status --details"]
-    case .noKey, .exposedSecret, .stateDisk, .restartNeeded, .unreadableFile: []
-    case .closedPort: ["ss --listening --tcp --numeric"]
-    case .drainedNode, .demoted: ["vipctl history"]
-    case .severalHolders, .splitBrain: [Problem.showAdvertisements]
-    case .cutOff, .nodeAddress, .addressConflict: ["ip -brief address"]
-    // The nodes' own problems have the causes.
-    case .noHolder, .unhealthyHolder, .severalPrimaries, .unreadyStandby: []
-    case _ where isOnOtherNode(problem): ["vipctl doctor"]
-    case .unmanagedAddress: ["ip -brief address"]
-    case .missingAddress: ["ip -brief link"]
-    case .connections: ["vipctl explain connections"]
-    case .notReloaded: ["vipctl check \(context.file.path.shellWord)"]
-    default: []
+    switch problem.kind.commands {
+    case .anywhere(let commands): commands
+    case .here(let commands): isOnOtherNode(problem) ? ["vipctl doctor"] : commands
+    case .serviceStatus: [KeyLocation.isInImage ? "docker node ps --no-trunc" : "systemctl status vipd"]
+    case .healthCheck: tracker(of: problem)?.commandsToExamine ?? []
+    case .fileCheck: [isOnOtherNode(problem) ? "vipctl doctor" : "vipctl check \(context.file.path.shellWord)"]
     }
-  }
-
-  /// A command that shows whether a peer's vipd runs. An admin may have stopped it on purpose.
-  private var serviceCommand: String {
-    KeyLocation.isInImage ? "docker node ps --no-trunc" : "systemctl status vipd"
   }
 
   /// vipd looks for edits only every 10 s, and an admin runs the doctor right after one.

@@ -36,7 +36,7 @@ enum HostFindings {
       router.addresses.compactMap { address -> Problem? in
         guard let used = context.interface(of: address, in: router) else { return nil }
         var finding = MisplacedAddress(address, on: used.link.interface, among: interfaces)?.problem
-        finding?.consequence = MisplacedAddress.consequence
+        finding?.consequence = Problem.Kind.misplacedAddress.consequence
         finding?.fix.commands = ["ip -brief address"]
         return finding
       }

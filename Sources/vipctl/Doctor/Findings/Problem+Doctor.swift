@@ -22,9 +22,31 @@ extension Problem {
     fix.commands = commands
     fix.host = host
   }
+}
 
-  /// A command that prints the next ten advertisements.
-  static let showAdvertisements = "tcpdump -n -v -c 10 -i any proto 112"
+/// The kinds that only the doctor finds. Each such finding has its own consequence and commands.
+extension Problem.Kind {
+  public static let interface: Self = "interface"
+  public static let bond: Self = "bond"
+  public static let capabilities: Self = "capabilities"
+  public static let nonlocalBind: Self = "ip_nonlocal_bind"
+  public static let reversePathFilter: Self = "rp_filter"
+  public static let networkManager: Self = "network_manager"
+  public static let foreignVRID: Self = "foreign_vrid"
+  public static let peerUnreachable: Self = "peer_unreachable"
+  public static let peerUnreadable: Self = "peer_unreadable"
+  public static let peerVersion: Self = "peer_version"
+  public static let peerInterval: Self = "peer_interval"
+  public static let peerAddresses: Self = "peer_addresses"
+  public static let peerChecksum: Self = "peer_checksum"
+  public static let addressInUse: Self = "address_in_use"
+  /// This host's clock was set, or stops while the host sleeps.
+  public static let clock: Self = "clock"
+  /// Nodes were silent for long enough that another one took over, and then returned.
+  public static let silences: Self = "silences"
+  public static let daemon: Self = "daemon"
+  /// A check that could not run.
+  public static let notChecked: Self = "not_checked"
 }
 
 extension [Problem] {
