@@ -62,6 +62,19 @@ public struct HostInterfaces: Sendable {
     }
   }
 
+  /// The configurations as a vipd that starts on a host with these interfaces resolves them, each with its placement.
+  /// That is nil if the node could hold none of the virtual router's addresses.
+  public static func place(_ configurations: [VirtualRouterConfiguration], on interfaces: [NetworkInterface])
+    -> [(configuration: VirtualRouterConfiguration, placement: Placement?)]
+  {
+    var host = HostInterfaces()
+    host.update(to: interfaces)
+    let virtual = configurations.linkLocals
+    return host.resolveConfigurations(configurations, virtual: virtual).map { configuration in
+      (configuration, try? Placement(of: configuration, on: host.interfaces, virtual: virtual))
+    }
+  }
+
   /// Returns a problem if the host has this virtual address although vipd did not install it.
   public func unmanaged(_ address: VirtualAddress, in placement: Placement?) -> Problem? {
     guard let entry = present[address.ip, on: placement?.addressInterfaces[address]?.index], !entry.held.isOurs

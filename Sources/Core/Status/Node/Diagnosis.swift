@@ -102,13 +102,9 @@ public struct Diagnosis {
 
   /// A warning for each ``MisplacedAddress``. The node can still hold the address, so it stays healthy.
   var placementWarnings: [Problem] {
-    node.routers.flatMap { router -> [Problem] in
-      let namesInterface = router.configuration.families.contains { $0.interface != nil }
-      guard !router.hasLeft, !namesInterface else { return [] }
-      let problems = router.configuration.addresses.compactMap { address -> Problem? in
-        guard let interface = router.binding.placement?.addressInterfaces[address] else { return nil }
-        return MisplacedAddress(address, on: interface, among: node.host.interfaces)?.problem
-      }
+    node.routers.filter { !$0.hasLeft }.flatMap { router -> [Problem] in
+      let problems = MisplacedAddress.problems(
+        of: router.configuration, in: router.binding.placement, among: node.host.interfaces)
       return named(problems, after: router)
     }
   }

@@ -1,3 +1,4 @@
+import Failover
 import NetworkTypes
 import ProblemTypes
 import RouterTypes
@@ -11,6 +12,17 @@ public struct MisplacedAddress: Sendable {
   private let usedInterface: String
   /// The interface that has the address's network, and that network's prefix length.
   private let network: (interface: String, prefixLength: Int)
+
+  /// A warning for each misplaced address of a virtual router. None if the cluster file names the router's interface.
+  public static func problems(
+    of configuration: VirtualRouterConfiguration, in placement: Placement?, among interfaces: [NetworkInterface]
+  ) -> [Problem] {
+    guard configuration.families.allSatisfy({ $0.interface == nil }) else { return [] }
+    return configuration.addresses.compactMap { address in
+      guard let interface = placement?.addressInterfaces[address] else { return nil }
+      return MisplacedAddress(address, on: interface, among: interfaces)?.problem
+    }
+  }
 
   /// Nil if the address belongs on `interface`, or if the cluster file names its interface.
   public init?(_ virtual: VirtualAddress, on interface: NetworkInterface, among interfaces: [NetworkInterface]) {

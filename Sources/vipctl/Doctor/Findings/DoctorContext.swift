@@ -1,6 +1,7 @@
 // The input of all checks: the cluster file, this host's node and interfaces, and the status of the running vipd.
 
 import Configuration
+import Failover
 import HealthChecks
 import LinuxNetwork
 import NetworkTypes
@@ -81,27 +82,15 @@ public struct DoctorContext: Sendable {
     }
   }
 
-  /// The interface for a virtual address. Unless the file names one for the address, an interface in the address's
-  /// network is preferred.
-  func interface(of virtual: VirtualAddress, in router: ClusterConfiguration.VirtualRouterEntry) -> HostInterface? {
-    let address = virtual.address
-    let usual = interface(named: virtual.interface ?? router.interface, in: router, family: address.family)
-    guard virtual.interface == nil else { return usual }
-    if let usual, address.sharesNetwork(with: usual.addresses) { return usual }
-    let candidates = interfaces.filter(\.link.interface.mayReachClients)
-    let inSameNetwork = candidates.first { address.sharesNetwork(with: $0.link.interface.configuredAddresses) }
-    return inSameNetwork ?? usual
+  /// This node's virtual routers as vipd configures them on this host, and the interfaces that it chooses.
+  var placedRouters: [(configuration: VirtualRouterConfiguration, placement: Placement?)] {
+    HostInterfaces.place(configuration.virtualRouters(for: node.name), on: interfaces.map(\.link.interface))
   }
 
-  /// The interface with this name; without a name, the one that has the node's address.
-  private func interface(
-    named name: String?, in router: ClusterConfiguration.VirtualRouterEntry, family: IPFamily
-  ) -> HostInterface? {
-    if let name { return interfaces.first { $0.name == name } }
-    guard let own = configuration.address(of: node, in: router, family) else { return nil }
-    // With an unnumbered link, the same address is also on lo.
-    let holders = interfaces.filter { $0.holds(own) }
-    return holders.first { !$0.isLocalOnly } ?? holders.first
+  /// The virtual addresses that vipd puts on each interface, by the interface's index.
+  var addressesByInterface: [Int: [VirtualAddress]] {
+    let places = placedRouters.compactMap(\.placement).flatMap(\.addressInterfaces)
+    return Dictionary(grouping: places, by: \.value.index).mapValues { $0.map(\.key) }
   }
 
   /// The virtual addresses of this node's virtual routers.
@@ -109,9 +98,8 @@ public struct DoctorContext: Sendable {
 
   /// The interfaces for virtual addresses, sorted by index.
   var addressInterfaces: [HostInterface] {
-    let withAddresses = Set(
-      routers.flatMap { router in router.addresses.compactMap { interface(of: $0, in: router) } })
-    return interfaces.filter(withAddresses.contains)
+    let used = addressesByInterface.keys
+    return interfaces.filter { used.contains($0.index) }
   }
 }
 

@@ -32,14 +32,14 @@ enum HostFindings {
 
   private static func misplacedAddresses(in context: DoctorContext) -> [Problem] {
     let interfaces = context.interfaces.map(\.link.interface)
-    return context.routers.filter { $0.interface == nil }.flatMap { router in
-      router.addresses.compactMap { address -> Problem? in
-        guard let used = context.interface(of: address, in: router) else { return nil }
-        var finding = MisplacedAddress(address, on: used.link.interface, among: interfaces)?.problem
-        finding?.consequence = Problem.Kind.misplacedAddress.consequence
-        finding?.fix.commands = ["ip -brief address"]
-        return finding
-      }
+    let problems = context.placedRouters.flatMap { router in
+      MisplacedAddress.problems(of: router.configuration, in: router.placement, among: interfaces)
+    }
+    return problems.map { problem in
+      var finding = problem
+      finding.consequence = problem.kind.consequence
+      finding.fix.commands = ["ip -brief address"]
+      return finding
     }
   }
 

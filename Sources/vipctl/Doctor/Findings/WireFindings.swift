@@ -11,8 +11,11 @@ struct WireFindings: Sendable {
   let observations: [Observation]
 
   var findings: [Problem] {
-    let ofSenders = senders.flatMap { sender in
-      sender.node == nil ? [foreignVRID(of: sender)] : mismatches(of: sender)
+    let configurations = context.placedRouters.map(\.configuration)
+    let ofSenders = senders.flatMap { sender -> [Problem] in
+      guard sender.node != nil else { return [foreignVRID(of: sender)] }
+      guard let own = configurations.first(where: { $0.vrid == sender.router.vrid }) else { return [] }
+      return mismatches(of: sender, with: own)
     }
     return context.routers.flatMap(splitBrains) + ofSenders
   }
@@ -126,41 +129,73 @@ struct WireFindings: Sendable {
   }
 
   /// The differences between a member's latest advertisement and this node's file.
-  private func mismatches(of sender: Sender) -> [Problem] {
+  private func mismatches(of sender: Sender, with own: VirtualRouterConfiguration) -> [Problem] {
     guard let advertisement = sender.observation.advertisement else {
-      let unreadable = sender.problem(
-        .peerUnreadable,
-        seen: "its advertisements are discarded: \(sender.observation.discarded?.message ?? "unknown reason")",
-        why: "a node whose advertisements are discarded becomes Active next to another one",
-        advice: "compare the cluster files of both nodes")
-      return [unreadable]
+      return [unreadable(sender, because: sender.observation.discarded)]
     }
-    var findings = [versionMismatch(of: sender, in: advertisement)]
-    findings += intervalAndAddressMismatches(of: sender, in: advertisement)
-    findings.append(transportMismatch(of: sender))
-    findings.append(passwordMismatch(of: sender, in: advertisement))
-    findings.append(checksumMismatch(of: sender))
-    findings.append(lowTTL(of: sender))
-    return findings.compactMap(\.self)
+    let discard = discardFinding(for: advertisement, of: sender, with: own)
+    let differences = intervalAndAddressMismatches(in: advertisement, of: sender, with: own)
+    return [discard].compactMap(\.self) + differences + [checksumMismatch(of: sender)].compactMap(\.self)
   }
 
-  private func versionMismatch(of sender: Sender, in advertisement: Advertisement) -> Problem? {
+  private func unreadable(_ sender: Sender, because reason: DiscardReason?) -> Problem {
+    sender.problem(
+      .peerUnreadable, seen: "its advertisements are discarded: \(reason?.message ?? "unknown reason")",
+      why: "a node whose advertisements are discarded becomes Active next to another one",
+      advice: "compare the cluster files of both nodes")
+  }
+
+  /// The first receive check of vipd that the advertisement fails; nil if there is none.
+  private func discardFinding(for advertisement: Advertisement, of sender: Sender, with own: VirtualRouterConfiguration)
+    -> Problem?
+  {
     let router = sender.router
-    guard advertisement.version != router.version else { return nil }
-    let theirs = advertisement.version.rawValue
-    return sender.problem(
-      .peerVersion,
-      seen: "it sends VRRP version \(theirs), and \(router.name) uses version \(router.version.rawValue)",
-      why: "both discard each other's advertisements, and both hold the address",
-      advice: adviceToSet("version", "\(theirs)", router))
+    let packet = sender.observation.packet
+    var received = ReceivedAdvertisement(
+      advertisement, source: packet.source, destination: packet.destination, hopLimit: packet.hopLimit)
+    // The doctor also sees the copies for other nodes, which count like the one for this node.
+    let isForOtherHost = packet.destination.isUnicast && !context.interfaces.contains { $0.holds(packet.destination) }
+    if isForOtherHost, let family = own.family(received.family) { received.destination = family.localAddress }
+    // Only vipd can read a credential.
+    if case .credential? = router.password { received.advertisement.password = own.password }
+
+    let transport = packet.destination.isUnicast ? Transport.unicast : .multicast
+    let why = "both discard each other's advertisements, and both hold the address"
+    switch own.discards(received) {
+    // For a different interval or address family, `intervalAndAddressMismatches` has the finding.
+    case nil, .intervalMismatch?, .vrid?: return nil
+    case .version?:
+      let theirs = advertisement.version.rawValue
+      return sender.problem(
+        .peerVersion,
+        seen: "it sends VRRP version \(theirs), and \(router.name) uses version \(router.version.rawValue)",
+        why: why, advice: adviceToSet("version", "\(theirs)", router))
+    case .destination? where transport != router.transport:
+      return sender.problem(
+        .peerUnreadable,
+        seen: "it sends \(transport) (to \(packet.destination)), and \(router.name) uses \(router.transport)",
+        why: why, advice: adviceToSet("transport", "\(transport)", router))
+    case .authentication?:
+      return sender.problem(
+        .peerUnreadable, seen: "its password differs from the one in this node's file", why: why,
+        advice: "give \(router.name) the same password on all nodes")
+    case .ttl?:
+      return sender.problem(
+        .peerUnreadable,
+        seen: "its advertisements arrive with TTL \(packet.hopLimit), below \(router.minimumHopLimit)",
+        why: "they are discarded: they crossed a router, or the sender does not set 255",
+        advice:
+          "if keepalived runs there, add `unicast_ttl 255` to its vrrp_instance; behind a router, set `minimum_ttl`")
+    case let reason?: return unreadable(sender, because: reason)
+    }
   }
 
-  private func intervalAndAddressMismatches(of sender: Sender, in advertisement: Advertisement) -> [Problem] {
+  private func intervalAndAddressMismatches(
+    in advertisement: Advertisement, of sender: Sender, with own: VirtualRouterConfiguration
+  ) -> [Problem] {
     let router = sender.router
     let usesVersion2 = advertisement.version == .v2
-    let mine = context.configuration.virtualRouters(for: context.node.name).first { $0.vrid == router.vrid }
-    guard let mine else { return [] }
-    return mine.mismatches(with: advertisement).compactMap { mismatch -> Problem? in
+    return own.mismatches(with: advertisement).compactMap { mismatch -> Problem? in
       switch mismatch {
       case .interval(let theirs):
         return sender.problem(
@@ -184,34 +219,6 @@ struct WireFindings: Sendable {
     }
   }
 
-  private func transportMismatch(of sender: Sender) -> Problem? {
-    let router = sender.router
-    let packet = sender.observation.packet
-    let transport = packet.destination.isUnicast ? Transport.unicast : .multicast
-    guard transport != router.transport else { return nil }
-    return sender.problem(
-      .peerUnreadable,
-      seen: "it sends \(transport) (to \(packet.destination)), and \(router.name) uses \(router.transport)",
-      why: "both discard each other's advertisements, and both hold the address",
-      advice: adviceToSet("transport", "\(transport)", router))
-  }
-
-  private func passwordMismatch(of sender: Sender, in advertisement: Advertisement) -> Problem? {
-    let router = sender.router
-    // Only vipd can read a credential.
-    let differs =
-      switch router.password {
-      case nil: advertisement.password != nil
-      case .text(let text)?: advertisement.password != text
-      case .credential?: false
-      }
-    guard advertisement.version == .v2, router.version == .v2, differs else { return nil }
-    return sender.problem(
-      .peerUnreadable, seen: "its password differs from the one in this node's file",
-      why: "both discard each other's advertisements, and both hold the address",
-      advice: "give \(router.name) the same password on all nodes")
-  }
-
   private func checksumMismatch(of sender: Sender) -> Problem? {
     let router = sender.router
     let preferred: ChecksumForm? =
@@ -227,18 +234,6 @@ struct WireFindings: Sendable {
         "its checksums are of the form \(theirs.rawValue), and this node's file has checksum: \(preferred.rawValue)",
       why: "vipd accepts both forms, but other software may discard one of them, and then both hold the address",
       advice: adviceToSet("checksum", theirs.rawValue, router))
-  }
-
-  private func lowTTL(of sender: Sender) -> Problem? {
-    let router = sender.router
-    let packet = sender.observation.packet
-    guard packet.hopLimit < router.minimumHopLimit else { return nil }
-    return sender.problem(
-      .peerUnreadable,
-      seen: "its advertisements arrive with TTL \(packet.hopLimit), below \(router.minimumHopLimit)",
-      why: "they are discarded: they crossed a router, or the sender does not set 255",
-      advice:
-        "if keepalived runs there, add `unicast_ttl 255` to its vrrp_instance; behind a router, set `minimum_ttl`")
   }
 
   /// The advertised addresses as items of a YAML list, with the file's prefix lengths, followed by the file's addresses

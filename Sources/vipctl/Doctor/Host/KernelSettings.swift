@@ -27,11 +27,9 @@ struct KernelSettings {
     ["sysctl -w \(name)=\(value)", "echo '\(name) = \(value)' >>/etc/sysctl.d/90-vipd.conf"]
   }
 
-  /// The virtual IPv4 addresses of an interface, except for link-local ones.
-  private func addresses(on interface: HostInterface) -> [InterfaceAddress] {
-    context.routers.flatMap { router in
-      router.addresses.filter { context.interface(of: $0, in: router) == interface }.map(\.address)
-    }.filter { $0.family == .ipv4 && !$0.ip.isLinkLocal }
+  /// Whether an interface gets a virtual IPv4 address that is not link-local.
+  private func hasVirtualIPv4(_ interface: HostInterface) -> Bool {
+    context.addressesByInterface[interface.index, default: []].contains { $0.ip.family == .ipv4 && !$0.ip.isLinkLocal }
   }
 
   private var nonlocalBind: Problem? {
@@ -54,7 +52,7 @@ struct KernelSettings {
       let hasIPv4 = other.addresses.contains { $0.family == .ipv4 }
       return other != interface && other.isUp && hasIPv4 && !isInternal
     }
-    guard isStrict(interface), !others.isEmpty, !addresses(on: interface).isEmpty else { return nil }
+    guard isStrict(interface), !others.isEmpty, hasVirtualIPv4(interface) else { return nil }
     return Problem(
       .reversePathFilter, .warning, interface.name,
       seen: "rp_filter is 1 (strict), and this host has other networks (\(others.map(\.name).joined(separator: ", ")))",

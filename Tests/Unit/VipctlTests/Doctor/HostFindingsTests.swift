@@ -48,6 +48,20 @@ struct HostFindingsTests {
     #expect(named.addressInterfaces.map(\.name) == [name])
   }
 
+  @Test("An address in the network of the node's own address stays with VRRP, although another interface overlaps it")
+  func ownNetwork() throws {
+    let overlapping = interface(7, with: "10.0.10.200/24")
+    #expect(try context(for: "10.0.10.39/24", others: [overlapping]).addressInterfaces.map(\.name) == ["eth0"])
+  }
+
+  @Test("If two interfaces have the node's address, the doctor chooses the one that is up, like vipd")
+  func spareInterface() throws {
+    var spare = interface(7, with: "10.0.10.31/24").link.interface
+    spare.isUp = false
+    let others = [HostInterface(link: HostLink(interface: spare, isEnabled: false))]
+    #expect(try context(for: "10.0.10.39/24", others: others).addressInterfaces.map(\.name) == ["eth0"])
+  }
+
   @Test("A copy of the node's own address does not make the doctor choose lo")
   func unnumberedLink() throws {
     let loopback = interface(7, named: "lo", with: "10.0.10.31/32", "203.0.113.1/32")
