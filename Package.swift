@@ -154,7 +154,7 @@ let package = Package(
       "Sources/vipctl/Doctor",
       [
         "Configuration", "Docker", "ProblemTypes", "RouterTypes", "VRRP", "Status", "HealthChecks", "LinuxNetwork",
-        "ConfigurationFiles", "Peers", "Failover", "HTTPClient", "CLinux", subprocess, systemPackage,
+        "ConfigurationFiles", "Peers", "Failover", "Convert", "HTTPClient", "CLinux", subprocess, systemPackage,
       ]
         + support),
 

@@ -114,19 +114,17 @@ struct StatusInputs: Sendable {
     }
   }
 
-  /// Names keepalived if it has added a virtual address here. Files are read only while the host has such an address.
+  /// Names keepalived if it runs while the host has a virtual address that vipd did not add. Only the doctor reads
+  /// keepalived's configuration.
   private var keepalivedProblems: [Problem] {
     let unmanaged = Diagnosis(of: node, at: now).unmanagedAddresses
     guard !unmanaged.isEmpty else { return [] }
-    let running = KeepalivedFiles.ofRunningProcesses
-    let files = KeepalivedFiles.virtualAddresses(in: running)
-    // vipd may not be allowed to read keepalived's file.
-    let unread = running.first { SmallFile.head($0) == nil }
-    return unmanaged.compactMap { address in
-      guard let file = files[address] ?? unread else { return nil }
-      return Problem(
+    let files = KeepalivedProcess.running.map(\.file).uniqued
+    guard !files.isEmpty else { return [] }
+    return unmanaged.map { address in
+      Problem(
         .keepalived, address: "\(address)", "keepalived runs on this host, and may have added \(address)",
-        advice: files[address] == nil ? "look for it in \(file)" : "remove its vrrp_instance from \(file)")
+        advice: "look for it in \(files.inWords); if it is there or in an included file, remove its vrrp_instance")
     }
   }
 

@@ -183,12 +183,5 @@ final class ConversionFiles: Sendable {
 
   // MARK: Paths
 
-  private func paths(matching pattern: String) -> [String] {
-    var found = glob_t()
-    defer { globfree(&found) }
-    guard glob(pattern, GLOB_BRACE, nil, &found) == 0 else { return [] }
-    return (0..<Int(found.gl_pathc)).compactMap { index in found.gl_pathv[index].map { String(cString: $0) } }
-  }
-
   private func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 }

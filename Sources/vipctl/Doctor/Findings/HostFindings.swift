@@ -60,18 +60,16 @@ enum HostFindings {
   /// A keepalived that has one of vipd's addresses: one that runs, or one that starts at the next boot.
   static func keepalived(beside context: DoctorContext) async -> Problem? {
     guard context.status != nil else { return nil }
-    let running = KeepalivedFiles.ofRunningProcesses
+    let running = KeepalivedProcess.running
     let isEnabled = await Programs.run("systemctl", ["is-enabled", "keepalived"])?.isSuccess == true
-    let files = KeepalivedFiles.virtualAddresses(
-      in: running.isEmpty && isEnabled ? [KeepalivedFiles.standard] : running)
-    guard let address = context.virtualAddresses.map(\.ip).first(where: files.keys.contains),
-      let file = files[address]
-    else { return nil }
+    let configured = (running.isEmpty && isEnabled ? [KeepalivedProcess()] : running).flatMap(\.virtualAddresses)
+    let own = context.virtualAddresses.map(\.ip)
+    guard let (address, file) = configured.first(where: { own.contains($0.address) }) else { return nil }
     return Problem(
       .keepalived, .warning, "keepalived",
       seen:
         "it \(running.isEmpty ? "starts at the next boot" : "runs on this host") alongside vipd and has \(address) too",
-      why: "keepalived takes the clients away from the holder when it announces the address",
+      why: Problem.Kind.keepalived.consequence,
       advice: "remove that vrrp_instance from \(file); disable keepalived only if nothing else needs it",
       fix: ["grep -n -e vrrp_instance -e virtual_server -e \(address) \(file.shellWord)"])
   }

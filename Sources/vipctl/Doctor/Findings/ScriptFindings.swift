@@ -67,7 +67,7 @@ struct ScriptFindings {
       .keepalived, .note, script.subject, seen: "the script runs as root, but this host has the user keepalived_script",
       why: "unless keepalived.conf names another user, keepalived ran it as that one",
       advice: "write `user: keepalived_script` in place of `root: true`",
-      fix: ["grep -n -w -e user -e script_user \(KeepalivedFiles.standard)"])
+      fix: ["grep -n -w -e user -e script_user \(KeepalivedProcess.standardFile)"])
   }
 }
 

@@ -471,8 +471,8 @@ struct DoctorTests {
       try await cluster.holder(is: "n1")
       let node = cluster["n1"]
       let balancing = "virtual_server 10.0.10.39 80 {\n  real_server 10.0.10.50 80 {\n  }\n}\n"
-      try node.write(balancing + "include more/*.conf\n", toRun: "keepalived.conf")
-      try node.write("vrrp_instance a {\n  virtual_ipaddress { 10.0.10.39/24 dev eth0 }\n}\n", toRun: "more/a.conf")
+      try node.write(balancing + "$VIP=10.0.10.39\nincluder more/*.conf\n", toRun: "keepalived.conf")
+      try node.write("vrrp_instance a {\n  virtual_ipaddress { ${VIP}/24 dev eth0 }\n}\n", toRun: "more/a.conf")
       try node.perform("mkdir -p /run/bin", "cp \"$(command -v tail)\" /run/bin/keepalived")
       try node.spawn("/run/bin/keepalived", ["-f", "/run/keepalived.conf"])
       let finding = try await cluster.doctor.cure("keepalived", on: "n1", saying: "alongside vipd") {
