@@ -35,8 +35,21 @@ struct DemotedSuccessorTests {
     harness.run(for: .seconds(2))
     let node = try #require(harness.hosts[Self.holder].node)
     let obstacle = CommandChecks(of: node, at: harness.now).moveObstacle(vrid(12), to: "n2")
-    let expected = isProxyUp ? "n2 appears to be demoted" : "n2 is drained or unhealthy"
+    let expected = isProxyUp ? "n2 is demoted" : "n2 is drained or unhealthy"
     #expect(obstacle == expected)
+  }
+
+  @Test("A weight file neither hides a demotion, nor fakes one or a pin", arguments: [-51, 3, 104])
+  func weightFile(weight: Int) throws {
+    var harness = pairWithoutIPv6(step: 51)
+    func standing() -> Fitness.Standing? {
+      harness.run(for: .seconds(2))
+      return harness.hosts[Self.holder].node?.routers[0].members["n2"]?.report.fitness.standing
+    }
+    harness.tell(Self.standby, .tracker("proxy", TrackerResult(isUp: true, weight: weight)))
+    #expect(standing() == (weight < 0 ? .demotedAndFaulty : .onlyDemoted))
+    harness.tell(Self.standby, .drain(nil))
+    #expect(standing() == .ordinary)
   }
 
   private func pairWithoutIPv6(step: Int) -> ChannelHarness {

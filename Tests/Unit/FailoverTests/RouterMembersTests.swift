@@ -19,6 +19,7 @@ struct RouterMembersTests {
     var report = Hello.RouterReport(
       vrid: vrid(12), fitness: Fitness(priority: 150, penalty: 50), healthyPriority: priority(200), interval: every(30))
     report.isHolder = true
+    report.fitness.standing = .unreported
     var hello = Hello(routers: [report])
     hello.linkLocal = ip("fe80::1")
     for envelope in sender.envelopes(with: hello, to: 0, at: now) {
@@ -33,13 +34,13 @@ struct RouterMembersTests {
   }
 
   @Test(
-    "A holder counts as demoted only if demotions are configured, and it has lost a whole step",
+    "A holder that reports no standing counts as demoted only if demotions are configured, and it has lost a whole step",
     arguments: [(nil, false), (50, true), (51, false)] as [(Int?, Bool)])
   func holderDemotion(step: Int?, isDemoted: Bool) throws {
     var file = ChannelHarness.file(of: 2)
     file.demotionStep = step
     let members = try membersAfterHello(in: file)
-    #expect(members.isHolderDemoted(in: file, at: Self.pair.now) == isDemoted)
+    #expect(members.isHolderDemoted(at: Self.pair.now) == isDemoted)
   }
 
   @Test(

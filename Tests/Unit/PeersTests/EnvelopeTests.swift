@@ -104,7 +104,7 @@ struct EnvelopeTests {
     let expected = """
       2234 0801 1801 2802 310300000000000000 3a06020000000001 4210fe800000000000000000000000000031
            4a05 0d0000000a 5004 5801
-      2a25 0801 1050 1864 2014 2801 3001 381e 4001 4801 5028 5a0400000000 620178 7001 880101 a80101
+      2a28 0801 1050 1864 2014 2801 3001 381e 4001 4801 5028 5a0400000000 620178 7001 880101 a80101 980201
       """
     #expect(PeerMessage.bodies(of: Self.hello()) == [Self.bytes(expected)])
   }
@@ -115,7 +115,7 @@ struct EnvelopeTests {
     let trackers = [TrackerWeight(tracker: "disk", weight: 30), TrackerWeight(tracker: "web", weight: -60)]
     hello.routers[0].toleratedFailures = ToleratedFailures(at: [1], among: trackers)
     let body = PeerMessage.bodies(of: hello)[0]
-    #expect(Array(body.suffix(12)) == Self.bytes("8d02cc1083df 950202000000"))
+    #expect(Array(body.suffix(15)) == Self.bytes("8d02cc1083df 950202000000 980201"))
     #expect(PeerMessage(decoding: body)?.hello == hello)
   }
 
@@ -124,7 +124,7 @@ struct EnvelopeTests {
     let body = """
       2237 0801 1801 2802 310300000000000000 3a06020000000001 4210fe800000000000000000000000000031
            4a08 0d0000000a 10904e 5004 5801
-      2a28 0801 1050 1864 2014 2801 3001 381e 4001 4801 5028 5a0400000000 620178 7001 880101 a80101 800200
+      2a2b 0801 1050 1864 2014 2801 3001 381e 4001 4801 5028 5a0400000000 620178 7001 880101 a80101 800200 980201
       """
     #expect(PeerMessage(decoding: Self.bytes(body))?.hello == Self.hello())
   }

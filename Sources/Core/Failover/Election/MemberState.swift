@@ -54,16 +54,6 @@ public struct MemberState: Sendable {
     return isRetry && !report.fitness.isHealthy ? PeerTiming.peerTimeout : Timing.maxRequestAge
   }
 
-  /// Whether the member appears to be demoted, and to have no other fault.
-  ///
-  /// Hellos do not say why a priority is low, so this looks for the exact penalty of a demotion. A failed check costs
-  /// more, unless it has a weight that `vipctl check` warns about.
-  func isOnlyDemoted(in configuration: VirtualRouterConfiguration) -> Bool {
-    let fitness = report.fitness
-    guard let step = configuration.demotionStep, !fitness.isHealthy, !fitness.isLastResort else { return false }
-    return fitness.priority == report.healthyPriority.demoted(by: step).rawValue
-  }
-
   public var role: StateName {
     guard report.fitness.participates else { return .initialize }
     return report.isHolder ? .active : .backup
@@ -104,7 +94,7 @@ public struct MemberState: Sendable {
   /// pinned. Otherwise the addresses could move several times while a new configuration is rolled out.
   var candidate: Candidate {
     var fitness = report.fitness
-    if !agreesOnPriority, fitness.priority < Priority.pinned.rawValue { fitness.failback = .never }
+    if !agreesOnPriority, !fitness.isPinned { fitness.failback = .never }
     return Candidate(address: address, fitness: fitness)
   }
 }

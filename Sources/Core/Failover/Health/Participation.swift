@@ -89,8 +89,8 @@ public struct Participation: Sendable {
 
     let healthyPriority = configuration.healthyPriority
     // A failed check cannot lower a priority that is already 1, so a negative weight also counts as a failure.
-    let hasNegativeWeight = health.adjustments.contains { $0.weight < 0 }
-    let checksPass = health.priority >= healthyPriority && !hasNegativeWeight
+    let hasNegativeWeight = trackerHealth.adjustments.contains { $0.weight < 0 }
+    let checksPass = trackerHealth.priority >= healthyPriority && !hasNegativeWeight
     let isHealthy = blocker == nil && checksPass && demotion == nil
     isOnlyDrained = blocker == .drained(isForced: false) && checksPass && countedFailures.isEmpty && demotion == nil
     let usesPin = isHealthy && isPinned
@@ -102,6 +102,8 @@ public struct Participation: Sendable {
     let isOwner = priority == .addressOwner
     fitness = Fitness(priority, of: healthyPriority)
     fitness.isHealthy = isHealthy
+    if usesPin { fitness.standing = .pinned }
+    if demotion != nil { fitness.standing = blocker == nil && checksPass ? .onlyDemoted : .demotedAndFaulty }
     fitness.isEligible = situation.isEligible || isOwner
     if !isOwner, !usesPin { fitness.failback = failback(configuration, node, situation, at: now) }
     // A node that stays out of the election is absent, whatever its priority and health are.

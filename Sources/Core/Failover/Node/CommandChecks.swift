@@ -249,7 +249,7 @@ public struct CommandChecks {
       return "\(member.node) does not answer" + (member.runsVipd ? "" : ", or runs another VRRP implementation")
     }
     if state.report.lacksFamily, !router.lacksFamily { return "\(member.node) lacks an address family" }
-    if state.isOnlyDemoted(in: router.configuration) { return "\(member.node) appears to be demoted" }
+    if state.report.fitness.isOnlyDemoted { return "\(member.node) is demoted" }
     return state.report.fitness.isHealthy ? nil : "\(member.node) is drained or unhealthy"
   }
 

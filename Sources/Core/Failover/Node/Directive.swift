@@ -110,6 +110,11 @@ public struct Message: Sendable, Hashable {
   public var text: String
 
   public enum Level: Sendable, Hashable { case notice, warning, error }
+
+  public init(level: Level, text: String) {
+    self.level = level
+    self.text = text
+  }
 }
 
 /// An event for `vipctl watch` and other clients.

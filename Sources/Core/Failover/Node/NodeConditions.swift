@@ -10,7 +10,7 @@ public struct NodeConditions: Sendable {
   public let name: String
   /// When the host booted, as time since 1970 by its present clock. Only signatures and the status depend on it.
   var bootTime = Duration.zero
-  var isStarted = false
+  public internal(set) var isStarted = false
   /// Whether this host's firewall refuses the UDP datagrams to the members.
   var isUDPRefused = false
   public internal(set) var drain: Drain?

@@ -42,7 +42,7 @@ struct RouterHealth: Sendable {
       hasHeardNobody: inputs.nodeEnvironment.hasHeardNobody,
       awaitsHolderOnOwnNetwork: failbackProbation.waitEnd != nil,
       lacksFamily: inputs.binding.familyFailure != nil,
-      sharesDemotionWithHolder: isDemoted && inputs.members.isHolderDemoted(in: inputs.configuration, at: now))
+      sharesDemotionWithHolder: isDemoted && inputs.members.isHolderDemoted(at: now))
     participation.assess(inputs.configuration, inputs.nodeEnvironment.conditions, situation, at: now)
 
     var result = electionConditions(inputs)
@@ -182,7 +182,7 @@ extension RouterHealth {
       // Ignore a member that lacked an address family until a moment ago. The outage may be shared, and about to end on
       // this node too.
       if let lacked = member.lackedFamilyAt, now - lacked < PeerTiming.gracePeriod { return false }
-      return !own.isHealthier(than: theirs) || member.isOnlyDemoted(in: inputs.configuration)
+      return !own.isHealthier(than: theirs) || theirs.isOnlyDemoted
     }
   }
 
@@ -198,7 +198,7 @@ extension RouterHealth {
     guard refusedSends.areLasting, inputs.conditions.isUDPRefused else { return false }
     return inputs.members.states.contains { member in
       guard member.isAlive(at: now), !member.report.isUDPRefused else { return false }
-      return member.report.fitness.isHealthy || member.isOnlyDemoted(in: inputs.configuration)
+      return member.report.fitness.isHealthy || member.report.fitness.isOnlyDemoted
     }
   }
 
@@ -237,12 +237,12 @@ extension RouterHealth {
 
   /// Handles the part of a member's hello that concerns `vipctl move`.
   mutating func updatePin(after member: MemberState, isHolder: Bool, _ inputs: RouterInputs, at now: Instant) {
-    let hasAcceptedRequest = pinRequest?.node == member.node && member.report.isPinned
+    let hasAcceptedRequest = pinRequest?.node == member.node && member.report.fitness.isPinned
     if hasAcceptedRequest { pinRequest = nil }
     let asksThisNode = member.report.isPinRequest && member.isConfigured && now - member.time < Timing.maxRequestAge
     if asksThisNode { pinIfHealthy(inputs, at: now) }
     // A pin on a standby comes from a later `vipctl move` than the pin on this holder, so it replaces that one.
-    if isHolder, !member.report.isHolder, member.report.isPinned { unpin() }
+    if isHolder, !member.report.isHolder, member.report.fitness.isPinned { unpin() }
   }
 
   /// Handles `vipctl resume`, which ends a pin and a demotion.

@@ -52,6 +52,6 @@ struct RouterInputs: Sendable {
   /// Whether `vipctl move` has pinned the addresses to another holder. The priority of a pin is not enough to tell,
   /// because any VRRP router may advertise it, so the holder's hellos must confirm the pin.
   func isPinned(to holder: ActiveRouter) -> Bool {
-    holder.priority == .contending(.pinned) && members[name(of: holder.address)]?.report.isPinned == true
+    holder.priority == .contending(.pinned) && members[name(of: holder.address)]?.report.fitness.isPinned == true
   }
 }

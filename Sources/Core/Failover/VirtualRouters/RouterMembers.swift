@@ -46,14 +46,9 @@ public struct RouterMembers: Sendable {
     states.contains { $0.report.isUnfinished && now - $0.time < Timing.maxFarewell }
   }
 
-  /// Whether another node holds the addresses, and appears to be demoted. Hellos do not say why a priority is low, so
-  /// this is also true if failed checks have lowered it at least as much as a demotion would.
-  func isHolderDemoted(in configuration: VirtualRouterConfiguration, at now: Instant) -> Bool {
-    guard let step = configuration.demotionStep else { return false }
-    return states.contains { member in
-      guard member.isActive, member.isAlive(at: now), !member.report.fitness.isHealthy else { return false }
-      return member.report.fitness.priority <= member.report.healthyPriority.demoted(by: step).rawValue
-    }
+  /// Whether another node holds the addresses, and is demoted.
+  func isHolderDemoted(at now: Instant) -> Bool {
+    states.contains { $0.isActive && $0.isAlive(at: now) && $0.report.fitness.isDemoted }
   }
 
   /// Stores what a member's hello says about this virtual router.
@@ -78,6 +73,10 @@ public struct RouterMembers: Sendable {
     var state = MemberState(
       node: member.node, address: linkLocal ?? usual,
       report: said.limited(to: configuration.interval), time: origin.time, since: now, confirmedAt: member.confirmedAt)
+    if said.fitness.standing == .unreported {
+      state.report.fitness.standing = said.fitness.inferredStanding(
+        healthyPriority: said.healthyPriority, demotionStep: configuration.demotionStep)
+    }
     // Keep the start times only if reception was uninterrupted. A hello that is already old has waited in a queue while
     // this node was stalled, which counts as an interruption.
     if let known, known.isAlive(at: origin.time), now - origin.time < Timing.maxRequestAge {

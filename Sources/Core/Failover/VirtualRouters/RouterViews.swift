@@ -40,6 +40,12 @@ extension RouterController {
     binding.blocker?.isCutOff == true || binding.placement?.missing.values.contains(where: \.isCutOff) == true
   }
 
+  /// Whether this host lacks a network, an address family, or a way through its own firewall. Its failure to reach
+  /// another host then says nothing about that host.
+  public var lacksOwnNetwork: Bool {
+    lacksLink || blocker?.isNetworkFault == true || binding.vrrpFailure != nil || binding.familyFailure != nil
+  }
+
   /// Whether the virtual router neither participates nor has a move to finish.
   var isIdle: Bool {
     guard case .inactive = election.phase else { return false }
@@ -193,12 +199,6 @@ extension RouterController {
     report.namesReceiver = isRemoved || isConfiguredPeer
     return report
   }
-}
-
-extension Hello.RouterReport {
-  /// Whether `vipctl move` has pinned the addresses to the sender: it reports the pinned priority, although its
-  /// configured one is lower.
-  var isPinned: Bool { fitness.priority == Priority.pinned.rawValue && healthyPriority < .pinned }
 }
 
 // MARK: - For the probes of a silent holder

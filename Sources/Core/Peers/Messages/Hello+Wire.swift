@@ -66,6 +66,7 @@ extension Hello.RouterReport {
       priority: priority, penalty: UInt8(clamping: wire.penalty),
       failback: Fitness.Failback(wire: wire.failback) ?? .never, isEligible: wire.isEligible)
     fitness.isHealthy = !wire.isUnhealthy
+    fitness.standing = Fitness.Standing(wire: wire.standing) ?? .unreported
     self.init(vrid: vrid, fitness: fitness, healthyPriority: healthyPriority, interval: interval)
     isHolder = wire.isHolder
     request = Hello.Request(wire: wire.request) ?? .none
@@ -103,6 +104,7 @@ extension Hello.RouterReport {
     wire.penalty = UInt32(fitness.penalty)
     wire.failback = WireRouter.Failback(rawValue: Int(fitness.failback.rawValue)) ?? .never
     wire.isEligible = fitness.isEligible
+    wire.standing = WireRouter.Standing(rawValue: Int(fitness.standing.rawValue)) ?? .unreported
     wire.intervalCentiseconds = UInt32(interval.centiseconds)
     wire.isHolder = isHolder
     wire.request = WireRouter.Request(rawValue: Int(request.rawValue)) ?? .none

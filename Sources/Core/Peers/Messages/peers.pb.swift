@@ -416,7 +416,61 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._toleratedFailures = newValue}
   }
 
+  public var standing: WireRouter.Standing {
+    get {_storage._standing}
+    set {_uniqueStorage()._standing = newValue}
+  }
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  /// Whether a pin or a demotion has changed the priority.
+  public nonisolated enum Standing: SwiftProtobuf.Enum, Swift.CaseIterable {
+    public typealias RawValue = Int
+    case unreported // = 0
+    case ordinary // = 1
+    case pinned // = 2
+
+    /// The demotion is the sender's only fault.
+    case onlyDemoted // = 3
+    case demotedAndFaulty // = 4
+    case UNRECOGNIZED(Int)
+
+    public init() {
+      self = .unreported
+    }
+
+    public init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .unreported
+      case 1: self = .ordinary
+      case 2: self = .pinned
+      case 3: self = .onlyDemoted
+      case 4: self = .demotedAndFaulty
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    public var rawValue: Int {
+      switch self {
+      case .unreported: return 0
+      case .ordinary: return 1
+      case .pinned: return 2
+      case .onlyDemoted: return 3
+      case .demotedAndFaulty: return 4
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    public static let allCases: [WireRouter.Standing] = [
+      .unreported,
+      .ordinary,
+      .pinned,
+      .onlyDemoted,
+      .demotedAndFaulty,
+    ]
+
+  }
 
   /// When the sender takes the addresses from a holder that has a lower priority, but is as healthy.
   public nonisolated enum Failback: SwiftProtobuf.Enum, Swift.CaseIterable {
@@ -781,6 +835,16 @@ public nonisolated struct WireStatus: Sendable {
     /// Clears the value of `reachability`. Subsequent reads from it will return its default value.
     public mutating func clearReachability() {_uniqueStorage()._reachability = nil}
 
+    /// Absent in version 0.11, which only lists a demotion among its problems.
+    public var isDemoted: Bool {
+      get {_storage._isDemoted ?? false}
+      set {_uniqueStorage()._isDemoted = newValue}
+    }
+    /// Returns true if `isDemoted` has been explicitly set.
+    public var hasIsDemoted: Bool {_storage._isDemoted != nil}
+    /// Clears the value of `isDemoted`. Subsequent reads from it will return its default value.
+    public mutating func clearIsDemoted() {_uniqueStorage()._isDemoted = nil}
+
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
     public init() {}
@@ -794,7 +858,7 @@ public nonisolated struct WireStatus: Sendable {
     // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
     // methods supported on all messages.
 
-    /// unknown, reachable, unreliable, or unreachable.
+    /// unknown, reachable, unreliable, or unreachable. A node that lacks its own network reports no failure.
     public var result: String = String()
 
     public var detail: String = String()
@@ -1341,7 +1405,7 @@ nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Router"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}request\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{4}\u{3}is_unhealthy\0\u{3}is_ready\0\u{3}is_installing\0\u{3}is_udp_refused\0\u{1}successor\0\u{1}standbys\0\u{1}obstacles\0\u{3}lacks_family\0\u{3}raw_penalty\0\u{3}recheck_request\0\u{3}recheck_response\0\u{3}role_milliseconds\0\u{3}polled_trackers\0\u{3}tolerated_failures\0\u{c}\u{13}\u{1}\u{c}\u{14}\u{1}")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}request\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{4}\u{3}is_unhealthy\0\u{3}is_ready\0\u{3}is_installing\0\u{3}is_udp_refused\0\u{1}successor\0\u{1}standbys\0\u{1}obstacles\0\u{3}lacks_family\0\u{3}raw_penalty\0\u{3}recheck_request\0\u{3}recheck_response\0\u{3}role_milliseconds\0\u{3}polled_trackers\0\u{3}tolerated_failures\0\u{1}standing\0\u{c}\u{13}\u{1}\u{c}\u{14}\u{1}")
 
   fileprivate class _StorageClass {
     var _vrid: UInt32 = 0
@@ -1376,6 +1440,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     var _roleMilliseconds: UInt64 = 0
     var _polledTrackers: UInt32? = nil
     var _toleratedFailures: UInt32 = 0
+    var _standing: WireRouter.Standing = .unreported
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1418,6 +1483,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       _roleMilliseconds = source._roleMilliseconds
       _polledTrackers = source._polledTrackers
       _toleratedFailures = source._toleratedFailures
+      _standing = source._standing
     }
   }
 
@@ -1468,6 +1534,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         case 32: try { try decoder.decodeSingularUInt64Field(value: &_storage._roleMilliseconds) }()
         case 33: try { try decoder.decodeSingularFixed32Field(value: &_storage._polledTrackers) }()
         case 34: try { try decoder.decodeSingularFixed32Field(value: &_storage._toleratedFailures) }()
+        case 35: try { try decoder.decodeSingularEnumField(value: &_storage._standing) }()
         default: break
         }
       }
@@ -1576,6 +1643,9 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       if _storage._toleratedFailures != 0 {
         try visitor.visitSingularFixed32Field(value: _storage._toleratedFailures, fieldNumber: 34)
       }
+      if _storage._standing != .unreported {
+        try visitor.visitSingularEnumField(value: _storage._standing, fieldNumber: 35)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1617,6 +1687,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         if _storage._roleMilliseconds != rhs_storage._roleMilliseconds {return false}
         if _storage._polledTrackers != rhs_storage._polledTrackers {return false}
         if _storage._toleratedFailures != rhs_storage._toleratedFailures {return false}
+        if _storage._standing != rhs_storage._standing {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1624,6 +1695,10 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
+}
+
+nonisolated extension WireRouter.Standing: SwiftProtobuf._ProtoNameProviding {
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0STANDING_UNREPORTED\0\u{1}STANDING_ORDINARY\0\u{1}STANDING_PINNED\0\u{1}STANDING_ONLY_DEMOTED\0\u{1}STANDING_DEMOTED_AND_FAULTY\0")
 }
 
 nonisolated extension WireRouter.Failback: SwiftProtobuf._ProtoNameProviding {
@@ -1864,7 +1939,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0")
 
   fileprivate class _StorageClass {
     var _virtualRouter: String = String()
@@ -1879,6 +1954,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _isInstalled: Bool = false
     var _checks: String = String()
     var _reachability: WireStatus.Reachability? = nil
+    var _isDemoted: Bool? = nil
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1901,6 +1977,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _isInstalled = source._isInstalled
       _checks = source._checks
       _reachability = source._reachability
+      _isDemoted = source._isDemoted
     }
   }
 
@@ -1931,6 +2008,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 10: try { try decoder.decodeSingularBoolField(value: &_storage._isInstalled) }()
         case 11: try { try decoder.decodeSingularStringField(value: &_storage._checks) }()
         case 12: try { try decoder.decodeSingularMessageField(value: &_storage._reachability) }()
+        case 13: try { try decoder.decodeSingularBoolField(value: &_storage._isDemoted) }()
         default: break
         }
       }
@@ -1979,6 +2057,9 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       try { if let v = _storage._reachability {
         try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
       } }()
+      try { if let v = _storage._isDemoted {
+        try visitor.visitSingularBoolField(value: v, fieldNumber: 13)
+      } }()
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2000,6 +2081,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._isInstalled != rhs_storage._isInstalled {return false}
         if _storage._checks != rhs_storage._checks {return false}
         if _storage._reachability != rhs_storage._reachability {return false}
+        if _storage._isDemoted != rhs_storage._isDemoted {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2531,4 +2613,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 19ce9a22446db2ceb82acc294ae880830e056027be414f47d9f82d5f8a00e165  peers.proto
+// SHA-256: ef027b0658b03d26d73956d5af4ff622349c9657f23fc05afbc894647fbec74b  peers.proto
