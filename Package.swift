@@ -178,7 +178,7 @@ let package = Package(
     pureModule(
       "Tests/Support/Simulator",
       [
-        "Failover", "HookScheduling", "Peers", "Configuration", "RouterTypes", "VRRP", "NetworkTypes",
+        "Failover", "Status", "HookScheduling", "Peers", "Configuration", "RouterTypes", "VRRP", "NetworkTypes",
         .product(name: "HeapModule", package: "swift-collections"),
       ]),
     // Randomized simulations. The tests run some seeds, and `explore` runs any number.
@@ -268,7 +268,7 @@ let firstTier: [Target] = [
   tests(
     "StatusTests",
     [
-      "ControlAPI", "Failover", "Status", "Simulator", "NetworkTypes", "ProblemTypes", "RouterTypes", "VRRP",
+      "ControlAPI", "Failover", "Status", "Peers", "Simulator", "NetworkTypes", "ProblemTypes", "RouterTypes", "VRRP",
       "TextOutput",
     ]),
   tests(

@@ -58,6 +58,8 @@ actor RunningNode {
   let trackers: TrackerSupervisor
   private let hooks: HookSupervisor
   private let alerts: Alerts
+  private nonisolated let monitor: SharedMonitor = SharedMonitor()
+  private let monitorDriver: MonitorDriver
   private let drains: DrainStore
   private let reloader: Reloader
   private var watchdog: Watchdog?
@@ -92,7 +94,9 @@ actor RunningNode {
       name: setup.node, cluster: cluster, driver: driver, reporter: reporter, store: store, connect: setup.connect)
     trackers = TrackerSupervisor(context, verifications: Verifications(reportingTo: verifications))
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
-    alerts = Alerts(events: events, logger: setup.logger)
+    alerts = Alerts(context, monitor: monitor)
+    monitorDriver = MonitorDriver(
+      monitor, context, history: setup.history, verifications: trackers.verifications, alerts: alerts)
     drains = DrainStore(context)
     reloader = Reloader(
       context, source: setup.source, loaded: setup.configuration, trackers: trackers, hooks: hooks,
@@ -113,7 +117,7 @@ actor RunningNode {
     let delegate = NodeDriver.Delegate(
       perform: { directive, now in self.perform(directive, at: now) },
       takeEvents: { self.hooks.takeEvents() },
-      nextDeadline: { earliest(self.watchdog?.nextFeed, self.hooks.deadline) },
+      nextDeadline: { earliest(self.watchdog?.nextFeed, self.hooks.deadline, self.monitorDriver.deadline) },
       timerFired: { now in self.timerFired(at: now) },
       stallEnded: { length in self.alerts.recordStall(of: length) },
       secondPassed: { now in self.secondPassed(at: now) },
@@ -126,7 +130,8 @@ actor RunningNode {
       trackers.applyConfiguration()
       driver.submit(.start(interfaces))
       hooks.start()
-      alerts.apply(context.cluster, on: context.name, helper: context.helper)
+      alerts.applyConfiguration()
+      monitorDriver.start()
       reporter.logger.notice("vipd \(setup.version) started as \(setup.node)")
       reporter.publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(context.cluster.name)")
     }
@@ -149,6 +154,7 @@ actor RunningNode {
   private func endIfHooksHaveRun() {
     guard context.isStopping, !hooks.isAnyRunning, ending == nil else { return }
     ending = .stop
+    monitorDriver.stop()
     // A last report tells the other nodes that vipd was stopped, and did not die.
     let message = ReportMessage(makeStatusInputs().snapshot.report, history: history.log, wallClock: .wallClock)
     driver.submit(.status(message.encoded))
@@ -172,6 +178,7 @@ actor RunningNode {
     context.beginStopping()
     trackers.stopAll()
     ending = .restart
+    monitorDriver.stop()
     driver.end()
   }
 
@@ -232,7 +239,7 @@ actor RunningNode {
       reporter.record(transition, of: router, reason: reason(for: transition, in: router, at: now), cause: cause)
     case .moved(let move): reporter.record(move)
     case .membersChanged: reporter.statusChanged()
-    case .log(let message): reporter.log(message)
+    case .log(let message): reporter.logger.log(message)
     case .publish(let notice):
       reporter.publish(notice.topic == .peer ? .peer : .address, notice.text, virtualRouter: notice.virtualRouter)
     }
@@ -247,6 +254,7 @@ actor RunningNode {
   private func timerFired(at now: Instant) {
     watchdog?.feedIfDue(at: now)
     hooks.timerFired(at: now)
+    monitorDriver.timerFired(at: now, inputs: makeStatusInputs)
     detectClockStep()
   }
 
@@ -288,15 +296,14 @@ actor RunningNode {
 extension RunningNode: ControlSource {
   nonisolated var history: History { setup.history }
 
-  nonisolated(nonsending) func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure)
-    -> ControlConfirmation
-  {
-    let view = await watch.view(from: localState())
-    return try await execute(command, risks: view.handoverRisks)
+  nonisolated(nonsending) func execute(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {
+    let snapshot = await makeStatusInputs().snapshot
+    return try await execute(
+      command, risks: monitor.latest.view(from: snapshot, history: history.log).view.handoverRisks)
   }
 
   /// Commands wait for continuations, which must not resume in the shared thread pool. See ``WorkerThread``.
-  func execute(_ command: ControlCommand, risks: [VRID: HandoverRisks] = [:]) async throws(ControlFailure)
+  private func execute(_ command: ControlCommand, risks: [VRID: HandoverRisks]) async throws(ControlFailure)
     -> ControlConfirmation
   {
     try await withTaskExecutorPreference(loop) { () async throws(ControlFailure) in
@@ -319,46 +326,12 @@ extension RunningNode: ControlSource {
   }
 
   /// Makes the texts on another thread than the control server's, which has other clients.
-  nonisolated(nonsending) func status(with watch: ClusterWatch) async -> NodeStatus {
+  nonisolated(nonsending) func readout() async -> Readout {
     let inputs = await makeStatusInputsWithFreshCounters()
-    let (snapshot, local) = await WorkerThread.status.run {
-      let snapshot = inputs.snapshot
-      return (snapshot, snapshot.localState)
-    }
-    let view = await watch.view(from: local)
-    return await WorkerThread.status.run { snapshot.status(with: view, statistics: inputs.statistics) }
+    return await WorkerThread.status.run { inputs.readout }
   }
 
-  /// Makes the texts on the caller's thread: waking another one would take longer.
-  nonisolated(nonsending) func localState() async -> LocalState { await makeStatusInputs().snapshot.localState }
-
-  nonisolated func publishReport(_ message: ReportMessage) {
-    let encoded = message.encoded
-    loop.execute {
-      self.assumeIsolated { node in
-        // The report that vipd was stopped must stay the last one.
-        if node.ending == nil { node.driver.submit(.status(encoded)) }
-      }
-    }
-  }
-
-  nonisolated func updateAlerts(with view: ClusterView) -> Bool { alerts.update(with: view) }
-
-  nonisolated func perform(_ action: WatchAction) {
-    loop.execute { self.assumeIsolated { $0.dispatch(action) } }
-  }
-
-  private func dispatch(_ action: WatchAction) {
-    guard !context.isStopping else { return }
-    switch action {
-    case .setDemotion(let demotion, let vrid): driver.submit(.demotion(demotion, in: vrid))
-    case .surveyOutages(let vrids):
-      let names = vrids.compactMap { driver.node.routers[$0]?.configuration.name }
-      trackers.verifications.surveyOutages(only: Set(names), with: context.helper(.checks))
-    }
-  }
-
-  func makeStatusInputsWithFreshCounters() -> StatusInputs {
+  private func makeStatusInputsWithFreshCounters() -> StatusInputs {
     driver.countRejectedPackets(atMost: 512, at: .now())
     return makeStatusInputs()
   }
@@ -366,6 +339,6 @@ extension RunningNode: ControlSource {
   private func makeStatusInputs() -> StatusInputs {
     StatusInputs(
       isStopped: ending == .stop, setup: setup, context: context, clockSteps: clockSteps, trackers: trackers,
-      hooks: hooks, alerts: alerts, reloader: reloader)
+      hooks: hooks, monitor: monitor, reloader: reloader)
   }
 }

@@ -18,7 +18,7 @@ final class WorkerThread: TaskExecutor {
   static let writer = WorkerThread(named: "vipd-writer")
   /// Reads the cluster file and the keys, which may be on another disk.
   static let reader = WorkerThread(named: "vipd-reader")
-  /// Formats the status, and reads the kernel's tables. Both must work while a disk hangs.
+  /// Runs the `ClusterMonitor`, formats the status, and reads the kernel's tables. All of that must work while a disk hangs.
   static let status = WorkerThread(named: "vipd-status")
 
   private let queue = Queue()

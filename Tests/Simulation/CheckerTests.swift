@@ -126,10 +126,20 @@ struct CheckerTests {
   func lastingDemotion(isOpen: Bool) throws {
     var harness = try CheckerHarness()
     let steps: [(Int, [TraceEvent])] = [
-      (0, harness.starts("a") + harness.starts("b")), (10, [.noticed("a", .demoted(harness.vrid, true))]),
-      (20, [.incident(.port("a", isOpen: isOpen))]), (700, []),
+      (0, harness.starts("a") + harness.starts("b")), (5, [.incident(.port("a", isOpen: false))]),
+      (10, [.noticed("a", .demoted(harness.vrid, true))]), (20, [.incident(.port("a", isOpen: isOpen))]), (700, []),
     ]
     #expect(harness.violations(of: DemotionChecker(), steps).count == (isOpen ? 1 : 0))
+  }
+
+  @Test("A demotion for another node's fault is reported", arguments: ["a", "b"])
+  func unjustDemotion(faulty: String) throws {
+    var harness = try CheckerHarness()
+    let steps: [(Int, [TraceEvent])] = [
+      (0, harness.starts("a") + harness.starts("b")), (5, [.incident(.linkDown(faulty))]),
+      (10, [.noticed("a", .demoted(harness.vrid, true))]),
+    ]
+    #expect(harness.violations(of: DemotionChecker(), steps).count == (faulty == "a" ? 0 : 1))
   }
 
   @Test("Two holders are reported")

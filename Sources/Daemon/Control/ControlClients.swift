@@ -17,7 +17,7 @@ actor ControlClients {
   private static let closeTimeout = TimeAmount.milliseconds(300)
 
   private struct CachedStatus {
-    let status: EventLoopFuture<NodeStatus>
+    let status: EventLoopFuture<Readout>
     /// When the VRRP thread returned the status; nil while it is preparing it.
     var completed: NIODeadline?
 
@@ -33,7 +33,6 @@ actor ControlClients {
   nonisolated let permissions: ControlPermissions
   nonisolated let logger: Logger
   nonisolated let eventLoop: any EventLoop
-  private let cluster: ClusterWatch
   private let afterCommand: @Sendable () -> Void
 
   private(set) var connections: [ObjectIdentifier: ControlConnection] = [:]
@@ -52,13 +51,12 @@ actor ControlClients {
   nonisolated var unownedExecutor: UnownedSerialExecutor { eventLoop.executor.asUnownedSerialExecutor() }
 
   init(
-    on transport: ControlTransport, of source: any ControlSource, cluster: ClusterWatch, eventLoop: any EventLoop,
+    on transport: ControlTransport, of source: any ControlSource, eventLoop: any EventLoop,
     limits: ControlLimits, permissions: ControlPermissions, logger: Logger,
     afterCommand: @escaping @Sendable () -> Void = {}
   ) {
     self.transport = transport
     self.source = source
-    self.cluster = cluster
     self.eventLoop = eventLoop
     self.limits = limits
     self.permissions = permissions
@@ -147,16 +145,13 @@ actor ControlClients {
 
   // MARK: The VRRP thread
 
-  /// The last transitions.
-  var history: ControlResponse { .json(.ok, source.history.log.record) }
-
-  /// The node's status, at most a few milliseconds old. It never comes if the VRRP thread hangs.
-  func status() -> EventLoopFuture<NodeStatus> {
+  /// The node's status and history, at most a few milliseconds old. It never comes if the VRRP thread hangs.
+  func status() -> EventLoopFuture<Readout> {
     if let cache, cache.isUsable(maxAge: limits.statusFreshness) { return cache.status }
-    let promise = eventLoop.makePromise(of: NodeStatus.self)
+    let promise = eventLoop.makePromise(of: Readout.self)
     cache = CachedStatus(status: promise.futureResult)
     Task {
-      let status = await source.status(with: cluster)
+      let status = await source.readout()
       if cache?.status === promise.futureResult { cache?.completed = .now() }
       promise.succeed(status)
     }
@@ -193,7 +188,7 @@ actor ControlClients {
       afterCommand()
     }
     do throws(ControlFailure) {
-      return .json(.ok, try await source.execute(command, with: cluster))
+      return .json(.ok, try await source.execute(command))
     } catch {
       return .json(.unprocessableEntity, error)
     }

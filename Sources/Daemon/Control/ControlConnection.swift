@@ -161,11 +161,11 @@ final class ControlConnection: ChannelInboundHandler {
     switch route {
     case .failure(let refusal): send(refusal)
     case .success(.index): send(.index(accepted: head.headers[canonicalForm: "accept"]))
-    case .success(.status): sendStatus { .json(.ok, $0) }
-    case .success(.health): sendStatus(ControlResponse.health)
-    case .success(.metrics): sendStatus(ControlResponse.metrics)
+    case .success(.status): sendReadout { .json(.ok, $0.status) }
+    case .success(.health): sendReadout { .health($0.status) }
+    case .success(.metrics): sendReadout { .metrics($0.status) }
     case .success(.events): startStream(head)
-    case .success(.history): send(clients.assumeIsolated { $0.history })
+    case .success(.history): sendReadout { .json(.ok, $0.history.record) }
     case .success(.reload): perform(query, as: ControlCommand.reload(query:))
     case .success(.resume): perform(.resume)
     case .success(.move): perform(query, as: ControlCommand.move(query:))
@@ -173,12 +173,12 @@ final class ControlConnection: ChannelInboundHandler {
     }
   }
 
-  private func sendStatus(_ render: @escaping (NodeStatus) -> ControlResponse) {
+  private func sendReadout(_ render: @escaping (Readout) -> ControlResponse) {
     setDeadline(limits.statusTimeout)
     let pendingStatus = clients.assumeIsolated { $0.status() }
-    pendingStatus.assumeIsolated().whenSuccess { status in
+    pendingStatus.assumeIsolated().whenSuccess { status, history in
       guard case .waiting = self.phase else { return }
-      self.send(render(self.transport == .tcp ? status.redacted : status))
+      self.send(render((self.transport == .tcp ? status.redacted : status, history)))
     }
   }
 

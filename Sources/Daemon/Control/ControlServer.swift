@@ -1,5 +1,5 @@
 // The control server: HTTP on the Unix socket for vipctl, and on TCP for monitoring. Each has a NIO thread, so that
-// requests to the port cannot starve vipctl or `ClusterWatch`. The VRRP thread waits for neither thread.
+// requests to the port cannot starve vipctl. The VRRP thread waits for neither thread.
 
 import Configuration
 import ControlAPI
@@ -18,7 +18,6 @@ public final class ControlServer: Sendable {
   private let socket: ControlSocket
   private let unixListener: ControlListener
   let tcpListener: Mutex<ControlListener?>
-  private let cluster: ClusterWatch
   let unixClients: ControlClients
   let tcpClients: ControlClients
 
@@ -39,13 +38,11 @@ public final class ControlServer: Sendable {
     let tcp = try listen.map(ListeningTCPSocket.init)
     group = MultiThreadedEventLoopGroup(numberOfThreads: 2)
     let (unixLoop, tcpLoop) = (group.next(), group.next())
-    cluster = ClusterWatch(source, eventLoop: unixLoop, logger: logger)
-    cluster.start()
     tcpClients = ControlClients(
-      on: .tcp, of: source, cluster: cluster, eventLoop: tcpLoop, limits: limits, permissions: permissions,
+      on: .tcp, of: source, eventLoop: tcpLoop, limits: limits, permissions: permissions,
       logger: logger)
     unixClients = ControlClients(
-      on: .unix, of: source, cluster: cluster, eventLoop: unixLoop, limits: limits, permissions: permissions,
+      on: .unix, of: source, eventLoop: unixLoop, limits: limits, permissions: permissions,
       logger: logger, afterCommand: tcpClients.discardStatus)
     self.socket = socket
     unixListener = ControlListener(socket.descriptor, name: socket.path, unixClients)
@@ -70,7 +67,6 @@ public final class ControlServer: Sendable {
   /// Stops the server: closes event streams, waits a moment for responses in progress, and removes the socket's file.
   func stop() async {
     socket.removeFile()
-    await cluster.stop()
     // At the same time, because the port's thread may be busy.
     async let port: Void = close(tcpListener.withLock { $0 }, and: tcpClients)
     await close(unixListener, and: unixClients)

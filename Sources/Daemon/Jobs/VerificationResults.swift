@@ -13,29 +13,7 @@ final class VerificationResults: Sendable {
   private let history: History
   private let events: EventBroadcaster
   private let logger: Logger
-  private let state: Mutex<(byRouter: [String: Entry], reachedTargets: Set<String>)>
-
-  private struct Entry {
-    let verification: ClusterConfiguration.Verification
-    var attempts: AttemptLog
-    var outageSurvey: (result: OutageSurvey, time: Instant)?
-    var portSurvey: (result: PortSurvey, time: Instant)?
-
-    func reachability(at now: Instant) -> Reachability {
-      var reachability = attempts.reachability(at: now)
-      // If this node has a result of its own, it is a standby again, and only that result's outage survey counts.
-      if let last = outageSurvey, now - last.time < AttemptLog.maxAge, reachability.result == .unknown {
-        reachability.outageSurvey = last.result
-      }
-      if let last = portSurvey, now - last.time < PortSurvey.maxAge { reachability.portSurvey = last.result }
-      return reachability
-    }
-
-    /// Earlier attempts still count if only the nodes or `failover` have changed.
-    func attempts(validFor new: ClusterConfiguration.Verification) -> AttemptLog? {
-      new.check == verification.check && new.addresses == verification.addresses ? attempts : nil
-    }
-  }
+  private let state: Mutex<(byRouter: [String: VerifyLog], reachedTargets: Set<String>)>
 
   /// - Parameter reachedTargets: what an earlier vipd has saved.
   init(on node: String, reachedTargets: Set<String>, history: History, events: EventBroadcaster, logger: Logger) {
@@ -49,10 +27,8 @@ final class VerificationResults: Sendable {
   /// The `targetDigest` of each configured verification that has ever succeeded on this node.
   var reachedTargets: Set<String> { state.withLock { $0.reachedTargets } }
 
-  /// Whether this node can reach each verified virtual router, by its name.
-  func reachability(at now: Instant) -> [String: Reachability] {
-    state.withLock { $0.byRouter }.mapValues { $0.reachability(at: now) }
-  }
+  /// The log of each verified virtual router, by its name.
+  var logs: [String: VerifyLog] { state.withLock { $0.byRouter } }
 
   /// Prepares for the results of these verifications, and forgets all others.
   func expect(_ wanted: [String: ClusterConfiguration.Verification]) {
@@ -60,9 +36,8 @@ final class VerificationResults: Sendable {
       state.byRouter = state.byRouter.filter { name, _ in wanted[name] != nil }
       state.reachedTargets.formIntersection(wanted.values.map(\.targetDigest))
       for (name, new) in wanted where state.byRouter[name]?.verification.digest != new.digest {
-        let empty = AttemptLog(wasReachedBeforeStart: state.reachedTargets.contains(new.targetDigest))
-        let attempts = state.byRouter[name]?.attempts(validFor: new) ?? empty
-        state.byRouter[name] = Entry(verification: new, attempts: attempts)
+        let wasReached = state.reachedTargets.contains(new.targetDigest)
+        state.byRouter[name] = VerifyLog(new, wasReachedBeforeStart: wasReached, previous: state.byRouter[name])
       }
     }
   }

@@ -190,7 +190,7 @@ final class Reloader {
       hooks.applyConfiguration(because: "the cluster file has changed")
       return change
     }
-    alerts.apply(context.cluster, on: context.name, helper: context.helper)
+    alerts.applyConfiguration()
 
     var changes = [routerChanges(since: oldRouters, in: oldCluster)]
     changes += loaded.cluster.addressChanges(since: oldCluster)

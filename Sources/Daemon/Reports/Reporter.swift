@@ -42,14 +42,6 @@ final class Reporter {
     publish(kind, message, virtualRouter: virtualRouter)
   }
 
-  func log(_ message: Message) {
-    switch message.level {
-    case .notice: logger.notice("\(message.text)")
-    case .warning: logger.warning("\(message.text)")
-    case .error: logger.error("\(message.text)")
-    }
-  }
-
   /// Logs the error of an operation that may fail again and again: the first time, and then at most once a minute.
   func warnOnFailure(at now: Instant, _ operation: () throws -> Void) {
     do {
@@ -90,7 +82,7 @@ final class Reporter {
     statusChanged()
   }
 
-  /// Makes ``ClusterWatch`` and the live page read the status again.
+  /// Makes the `ClusterMonitor` and the live page read the status again.
   func statusChanged() {
     events.wakeListeners()
   }
@@ -104,6 +96,16 @@ final class Reporter {
       keyMismatches: node.members.count { $0.hasKeyMismatch(at: now) })
     if timedStatus != lastTimedStatus { statusChanged() }
     lastTimedStatus = timedStatus
+  }
+}
+
+extension Logger {
+  func log(_ message: Failover.Message) {
+    switch message.level {
+    case .notice: notice("\(message.text)")
+    case .warning: warning("\(message.text)")
+    case .error: error("\(message.text)")
+    }
   }
 }
 

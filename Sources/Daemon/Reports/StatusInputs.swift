@@ -13,6 +13,7 @@ import TextOutput
 /// virtual routers, the texts take several milliseconds.
 struct StatusInputs: Sendable {
   private let now = Instant.now()
+  private let wallClock: Duration = .wallClock
   private let isStopped: Bool
   private let setup: RunningNode.Setup
   private let clock: ClockStatus
@@ -27,9 +28,9 @@ struct StatusInputs: Sendable {
   private let portFailure: HostNetworkFailure?
 
   private let trackers: [String: RunningTracker]
-  private let verifications: VerificationResults
+  private let verifyLogs: [String: VerifyLog]
   private let hooks: [String: HookJob]
-  private let alerts: Alerts
+  private let monitor: SharedMonitor
 
   private let file: ConfigurationStatus
   /// The problem that the cluster file does not name this node; nil if the file names it.
@@ -38,7 +39,7 @@ struct StatusInputs: Sendable {
 
   init(
     isStopped: Bool, setup: RunningNode.Setup, context: NodeContext, clockSteps: ClockSteps,
-    trackers: TrackerSupervisor, hooks: HookSupervisor, alerts: Alerts, reloader: Reloader
+    trackers: TrackerSupervisor, hooks: HookSupervisor, monitor: SharedMonitor, reloader: Reloader
   ) {
     self.isStopped = isStopped
     self.setup = setup
@@ -54,9 +55,9 @@ struct StatusInputs: Sendable {
     portFailure = driver.envelopes.portFailure
 
     self.trackers = trackers.running
-    verifications = trackers.verifications.results
+    verifyLogs = trackers.verifications.results.logs
     self.hooks = hooks.jobs
-    self.alerts = alerts
+    self.monitor = monitor
 
     // The errors quote the file, which may have a secret. So the TCP port hides them like a program's output.
     let errors = reloader.lastRejection?.split(separator: "\n").map { ProgramOutput.quoted(String($0)) }
@@ -68,16 +69,25 @@ struct StatusInputs: Sendable {
   }
 
   var snapshot: StatusSnapshot {
-    let daemon = DaemonFacts(
-      version: setup.version, uptime: now - startedAt, file: file, isStopped: isStopped,
-      faults: [absence].compactMap(\.self), warnings: warnings)
-    let helpers = HelperResults(
-      trackers: configuration.trackers.compactMap(state), hooks: hookStatuses,
-      reachability: verifications.reachability(at: now))
-    return StatusSnapshot(of: node, in: configuration, daemon: daemon, helpers: helpers, at: now, wallClock: .wallClock)
+    var snapshot = StatusSnapshot(
+      of: node, among: configuration.nodes.map(\.name.rawValue), version: setup.version, uptime: now - startedAt,
+      file: file, at: now, wallClock: wallClock)
+    snapshot.isStopped = isStopped
+    snapshot.faults = [absence].compactMap(\.self)
+    snapshot.warnings = warnings
+    snapshot.trackers = configuration.trackers.compactMap { trackers[$0.name.rawValue]?.status(at: now) }
+    snapshot.hooks = hookStatuses
+    snapshot.verifyLogs = verifyLogs
+    return snapshot
   }
 
-  var statistics: DaemonStatistics {
+  var readout: Readout {
+    let snapshot = snapshot
+    let (view, history) = monitor.latest.view(from: snapshot, history: setup.history.log)
+    return (snapshot.status(with: view, in: configuration, statistics: statistics), history)
+  }
+
+  private var statistics: DaemonStatistics {
     DaemonStatistics(
       pid: Int(getpid()), timerDelay: timerDelay, clock: clock,
       connections: setup.connections?.status ?? ConnectionsStatus(),
@@ -87,7 +97,7 @@ struct StatusInputs: Sendable {
   private var warnings: [Problem] {
     var warnings = configuration.trackers.compactMap { trackers[$0.name.rawValue]?.stallProblem }
     warnings += fileProblems + [setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
-    warnings += portProblems + keepalivedProblems + meshProblems + alerts.problems
+    warnings += portProblems + keepalivedProblems + meshProblems + monitor.latest.alerts.problems
     return warnings + (setup.connections?.status.problems ?? [])
   }
 
@@ -127,29 +137,24 @@ struct StatusInputs: Sendable {
         advice: "look for it in \(files.inWords); if it is there or in an included file, remove its vrrp_instance")
     }
   }
-
-  private func state(of tracker: ClusterConfiguration.Tracker) -> TrackerState? {
-    guard let running = trackers[tracker.name.rawValue] else { return nil }
-    let report = running.lastReport
-    return TrackerState(
-      of: tracker, report?.result ?? .pending, since: now - running.since,
-      detail: report?.explanation(rise: tracker.rise) ?? "not checked yet", advice: report?.rejection?.advice,
-      statistics: report?.statistics)
-  }
 }
 
-extension TrackerReport {
-  fileprivate var result: TrackerState.Result {
-    guard let isUp else { return .pending }
-    if isUp { return .up }
-    return switch benignCause {
-    case .elsewhere: .elsewhere
-    case .noQuorum: .noQuorum
-    case nil: .down
-    }
-  }
-
-  fileprivate var statistics: TrackerState.Statistics {
-    (duration: lastCheckDuration, output: output, streak: max(successes, failures), checks: checks, timeouts: timeouts)
+extension RunningTracker {
+  fileprivate func status(at now: Instant) -> TrackerStatus {
+    var status = TrackerStatus(pending: check.name.rawValue, kind: check.kind.key, since: now - since)
+    status.primary = check.isPrimary
+    guard let report = lastReport else { return status }
+    status.up = report.isUp == true
+    status.pending = report.isUp == nil
+    status.elsewhere = report.isUp == false && report.benignCause == .elsewhere
+    status.lacksQuorum = report.isUp == false && report.benignCause == .noQuorum
+    status.detail = report.explanation(rise: check.rise)
+    status.advice = report.rejection?.advice
+    status.duration = report.lastCheckDuration
+    status.output = report.output
+    status.streak = max(report.successes, report.failures)
+    status.checks = report.checks
+    status.timeouts = report.timeouts
+    return status
   }
 }

@@ -124,7 +124,9 @@ struct UpgradeTests {
     try host.write(text, to: "/etc/vipd/vipd.yaml")
   }
 
-  private func replaceVersion(on host: BootedHost, with package: String, in hosts: [BootedHost], holder: String = "n1") async throws {
+  private func replaceVersion(on host: BootedHost, with package: String, in hosts: [BootedHost], holder: String = "n1")
+    async throws
+  {
     let oldVersion = try host.status().version
     let output = try install(package, on: host)
     try #require(try installedVersion(on: host) != oldVersion, "both packages have the same version")

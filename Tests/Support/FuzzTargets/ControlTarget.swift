@@ -101,14 +101,9 @@ private struct Client {
 
 /// Accepts every command.
 struct FittestDaemon: ControlSource {
-  let history = History()
   let events = EventBroadcaster()
 
-  func localState() async -> LocalState { .alone(named: "n") }
-  func publishReport(_ report: ReportMessage) { _ = report.encoded }
-  func perform(_ action: WatchAction) {}
-  func updateAlerts(with view: ClusterView) -> Bool { false }
-  func status(with watch: ClusterWatch) async -> NodeStatus {
+  func readout() async -> Readout {
     let text = #"""
       {"cluster": "c", "node": "n", "version": "v", "uptime_seconds": 1, "virtual_routers": [], "trackers": [], "peers": [],
        "health": {"healthy": true, "problems": []}, "unknown_senders": [], "hooks": [], "nodes": [], "silences": [],
@@ -120,8 +115,8 @@ struct FittestDaemon: ControlSource {
        "timer_delay": {"timers": 0, "max_seconds": 0, "last_seconds": 0, "sum_seconds": 0, "buckets": []},
        "strays": {"discarded": {}, "unexamined": 0, "malformed_claims": {}, "unsigned": 0}}
       """#
-    do { return try JSON.decode(NodeStatus.self, from: text.utf8) } catch { fatalError("\(error)") }
+    do { return (try JSON.decode(NodeStatus.self, from: text.utf8), HistoryLog()) } catch { fatalError("\(error)") }
   }
 
-  func execute(_ command: ControlCommand, with watch: ClusterWatch) async -> ControlConfirmation { .init("done") }
+  func execute(_ command: ControlCommand) async -> ControlConfirmation { .init("done") }
 }

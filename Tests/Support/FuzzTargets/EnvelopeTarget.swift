@@ -1,11 +1,7 @@
 import Configuration
 import Connections
-import Daemon
 import Failover
 import HostTools
-import Logging
-import NIOCore
-import NIOPosix
 import NetworkTypes
 import Peers
 import RouterTypes
@@ -205,24 +201,18 @@ private struct Victim {
     _ = connections.work(at: now)
   }
 
-  /// Does what the control server's thread does with the members' reports.
+  /// Does what the status thread does with the members' reports.
   func showStatus() throws(Violation) {
     let file = ConfigurationStatus("vipd.yaml", digest: "", loaded: now.sinceBoot, rejected: nil)
     let snapshot = StatusSnapshot(
-      of: node, in: configuration, daemon: DaemonFacts(version: "1", uptime: now.sinceBoot, file: file),
-      helpers: HelperResults(), at: now, wallClock: .wallClock)
-    let loop = MultiThreadedEventLoopGroup.singleton.any()
-    let logger = Logger(label: "fuzz") { _ in SwiftLogNoOpLogHandler() }
-    let daemon = FittestDaemon()
-    let watch = ClusterWatch(daemon, eventLoop: loop, logger: logger)
-    let metrics = loop.submit {
-      let view = watch.assumeIsolated { $0.refresh(snapshot.localState) }
-      let status = snapshot.status(with: view, statistics: DaemonStatistics(pid: 1))
-      _ = try JSON.line(status) + JSON.line(daemon.history.log.record)
-      return PrometheusMetrics.text(for: status)
-    }
-    let lines: [Substring]
-    do { lines = try metrics.wait().split(separator: "\n") } catch { throw Violation(description: "\(error)") }
+      of: node, among: configuration.nodes.map(\.name.rawValue), version: "1", uptime: now.sinceBoot, file: file,
+      at: now, wallClock: .wallClock)
+    var monitor = ClusterMonitor()
+    let (view, history) = monitor.view(from: snapshot, history: HistoryLog())
+    _ = monitor.update(with: snapshot, history: HistoryLog())
+    let status = snapshot.status(with: view, in: configuration, statistics: DaemonStatistics(pid: 1))
+    do { _ = try JSON.line(status) + JSON.line(history.record) } catch { throw Violation(description: "\(error)") }
+    let lines = PrometheusMetrics.text(for: status).split(separator: "\n")
     try require(lines.allSatisfy { $0.hasPrefix("vipd_") || $0.hasPrefix("# ") }, "a text has broken the metrics")
   }
 }

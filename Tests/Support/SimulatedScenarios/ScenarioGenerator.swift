@@ -29,10 +29,11 @@ public struct ScenarioGenerator {
 
   /// Even seeds have a default file. A third of all scenarios have notify scripts, and about a sixth have
   /// `failover: true` and closed ports. Every sixteenth seed has those at a web proxy's 300 ms. Every third seed has two
-  /// polled checks with `rise` and `fall`.
+  /// polled checks with `rise` and `fall`. Every 30th seed has more than 16 virtual routers instead.
   ///
   /// - Parameter seed: for generating the scenario, and for running it.
   public static func scenario(seed: UInt64) -> Scenario {
+    if seed % 30 == 29 { return .withManyRouters(seed: seed) }
     let fileKind: FileKind = seed.isMultiple(of: 2) ? .defaults : .tuned
     let isLikeWebProxy = seed % 16 == 15
     var scenario = baseScenario(seed: seed, fileKind, centiseconds: isLikeWebProxy ? 30 : nil)

@@ -30,8 +30,10 @@ struct EventQueue: Sendable {
     case heartbeat(node: Int)
     /// The helper's report on a script reaches vipd.
     case helperReport(VRID, node: Int)
-    /// All nodes with `failover: true` try the virtual addresses, and the holders run the demotion rule.
+    /// All nodes with `failover: true` try the virtual addresses.
     case verify
+    /// The update of a node's monitor may be due.
+    case monitor(node: Int)
     /// An attacker on this interface's network sends a packet.
     case attack(interface: Int)
   }

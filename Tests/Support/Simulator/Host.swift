@@ -2,6 +2,7 @@ import Failover
 import NetworkTypes
 import Peers
 import RouterTypes
+import Status
 import VRRP
 
 /// One simulated host: its kernel's state, its files, and vipd.
@@ -34,13 +35,17 @@ public struct Host: Sendable {
   var isUDPRefused = false
   /// Whether other hosts can connect to the service's port.
   var isPortOpen = true
-  var verifyAttempts: [VRID: VerifyAttempts] = [:]
-  var demotions = DemotionPolicy()
+  var monitoring = Monitoring()
+  /// The virtual routers in which vipd is demoted, as the trace has it.
+  var demotions: Set<VRID> = []
   /// vipd got SIGTERM, and waits for successors.
   var isStopping = false
   /// Saved to files, so that they outlive vipd.
   var drain: Drain?
   var persistedState = PersistedState()
+  var history = HistoryLog()
+  /// The virtual addresses that `verify` has ever reached.
+  var reachedTargets: Set<[IPAddress]> = []
   /// How often vipd was started.
   private var starts: UInt64 = 0
   /// vipd was started again before it had ended.
@@ -102,7 +107,8 @@ public struct Host: Sendable {
     case addresses
     case reload
     case drain(Drain?)
-    case demotion(Demotion?, in: VRID)
+    /// The monitor's update may be due.
+    case monitor
     case move(to: String)
     case terminate
     /// The helper reports on a script.
@@ -141,6 +147,7 @@ public struct Host: Sendable {
     manual = []
     drain = nil
     persistedState.demotions = nil
+    demotions = []
     replaceHelpers()
     loseProcess()
   }
@@ -148,8 +155,7 @@ public struct Host: Sendable {
   mutating func loseProcess() {
     vipd = nil
     (reconciler, wanted, announcements, isReconcilerHanging) = (Reconciler(), nil, [], false)
-    for vrid in verifyAttempts.keys { verifyAttempts[vrid]?.forget() }
-    demotions = DemotionPolicy()
+    monitoring = Monitoring()
     hasOwnTrouble = false
     isStopping = false
     isUDPRefused = false

@@ -1,110 +1,77 @@
-// `verify: {failover: true}` in virtual time. Connections and status reports are modeled, and `DemotionPolicy` is
-// the real one.
+// The helper's part of `verify`, in virtual time. Only the connections are modeled, and they take no time.
 
+import Configuration
 import Failover
 import NetworkTypes
-import Peers
 import RouterTypes
+import Status
 import VRRP
 
-/// One node's attempts to connect to the addresses of one virtual router.
-struct VerifyAttempts: Sendable {
-  private(set) var result = DemotionRule.Standby.Result.unknown
-  private(set) var hasSucceeded = false
-  private var failuresInARow = 0
-
-  /// As in the daemon, one failure decides nothing.
-  mutating func record(isAnswered: Bool) {
-    failuresInARow = isAnswered ? 0 : failuresInARow + 1
-    if isAnswered {
-      hasSucceeded = true
-      result = .reaches
-    } else if failuresInARow >= 2 {
-      result = .cannotConnect
-    }
-  }
-
-  /// Drops the result when the node gets the addresses, or its vipd exits. An earlier success stays known.
-  mutating func forget() {
-    failuresInARow = 0
-    result = .unknown
-  }
-}
-
 extension Simulation {
+  /// The port of `verify` in all simulated files.
+  private static let port: UInt16 = 443
+
+  /// Lets each running node make its attempts and surveys of this second.
   mutating func verify() {
-    queue.add(.verify, at: now + .seconds(1))
-    let running = hosts.indices.filter { hosts[$0].vipd != nil && !hosts[$0].isFrozen }
-    for node in running { tryAddresses(from: node) }
-    for node in running { runDemotionPolicy(on: node) }
-  }
-
-  private mutating func tryAddresses(from node: Int) {
-    for vrid in hosts[node].configurations.map(\.vrid) {
-      let holders = hosts.indices.filter { hosts[$0].held[vrid]?.places.isEmpty == false }
-      if holders.contains(node) {
-        hosts[node].verifyAttempts[vrid]?.forget()
-      } else {
-        let isAnswered = holders.contains { canConnect(from: node, to: $0) }
-        hosts[node].verifyAttempts[vrid, default: VerifyAttempts()].record(isAnswered: isAnswered)
+    queue.add(.verify, at: now + ClusterConfiguration.Verification.interval)
+    for node in hosts.indices where !hosts[node].isFrozen {
+      guard let vipd = hosts[node].vipd else { continue }
+      let old = exchange(&hosts[node].monitoring.verifyLogs, with: [:])
+      for router in vipd.routers where router.configuration.demotionStep != nil && !router.isRemoved {
+        let name = router.configuration.name
+        var log = log(for: router.configuration, on: node, previous: old[name])
+        let before = log.reachability(at: now)
+        attempt(router, from: node, &log)
+        survey(router, from: node, &log)
+        hosts[node].monitoring.verifyLogs[name] = log
+        if log.reachability(at: now) != before { wakeMonitor(on: node) }
       }
+      let liveMembers = vipd.members.count { $0.isAlive(at: now) }
+      if exchange(&hosts[node].monitoring.liveMembers, with: liveMembers) != liveMembers { wakeMonitor(on: node) }
     }
   }
 
-  private func canConnect(from source: Int, to target: Int) -> Bool {
-    let haveNetwork = [source, target].allSatisfy { hasLink($0, on: 1) && !hosts[$0].hasFirewall }
+  private func log(for router: VirtualRouterConfiguration, on node: Int, previous: VerifyLog?) -> VerifyLog {
+    let addresses = router.addresses.map(\.ip).filter { !$0.isLinkLocal }
+    var verification = ClusterConfiguration.Verification(check: .tcp(port: Self.port), addresses: addresses)
+    verification.candidates = router.firstAddresses
+    if let previous, previous.verification == verification { return previous }
+    let wasReached = hosts[node].reachedTargets.contains(addresses)
+    return VerifyLog(verification, wasReachedBeforeStart: wasReached, previous: previous)
+  }
+
+  private mutating func attempt(_ router: RouterController, from node: Int, _ log: inout VerifyLog) {
+    let addresses = log.verification.addresses
+    let name = router.configuration.addresses.compactMap(\.interface).first
+    let interface = name.map(networks.interface) ?? 1
+    let failed = addresses.filter { address in
+      !hosts.indices.contains { hosts[$0].holds(address) && canConnect(from: node, to: $0, on: interface) }
+    }
+    var attempt: ConnectionAttempt = failed.isEmpty ? .answered : .failed("port \(Self.port) times out")
+    if addresses.contains(where: hosts[node].holds) { attempt = .impossible("it has the address itself") }
+    if attempt == .answered { hosts[node].reachedTargets.insert(addresses) }
+    let survey = attempt.isFailure ? OutageSurvey(openNodes: surveyPorts(of: log, from: node).openNodes) : nil
+    _ = log.attempts.record(attempt, outageSurvey: survey, failedAddresses: failed, at: now, wallClock: wallClock)
+  }
+
+  private func survey(_ router: RouterController, from node: Int, _ log: inout VerifyLog) {
+    let survey = surveyPorts(of: log, from: node)
+    let surveysOutage = hosts[node].monitoring.outageSurveys.contains(router.vrid)
+    log.outageSurvey = surveysOutage ? (OutageSurvey(openNodes: survey.openNodes), now) : nil
+    let nextPortSurvey = log.portSurvey.map { $0.time + PortSurvey.interval } ?? now
+    if nextPortSurvey <= now { log.portSurvey = (survey, now) }
+  }
+
+  private func surveyPorts(of log: VerifyLog, from node: Int) -> PortSurvey {
+    let others = log.verification.candidates.keys.filter { $0 != hosts[node].name }.sorted()
+    let open = others.filter { canConnect(from: node, to: networks.number(of: $0), on: 1) }
+    return PortSurvey(openNodes: open, closedNodes: others.filter { !open.contains($0) })
+  }
+
+  private func canConnect(from source: Int, to target: Int, on interface: Int) -> Bool {
+    let haveNetwork = [source, target].allSatisfy { hasLink($0, on: interface) && !hosts[$0].hasFirewall }
     guard source != target, haveNetwork, hosts[target].isPortOpen else { return false }
-    return networks.segments[0].reaches(target, from: source) && networks.segments[0].reaches(source, from: target)
-  }
-
-  private mutating func runDemotionPolicy(on node: Int) {
-    guard let vipd = hosts[node].vipd else { return }
-    var held: [VRID: DemotionRule.Evidence] = [:]
-    for router in vipd.routers where router.configuration.demotionStep != nil {
-      if router.holders(at: now) == [hosts[node].name] { held[router.vrid] = evidence(in: router, of: vipd, on: node) }
-    }
-    // Closed standbys matter only to the status, which is not simulated.
-    let evidence = DemotionPolicy.Evidence(held: held, demoted: expiryEvidence(of: vipd, on: node), closedStandbys: [])
-    for action in hosts[node].demotions.evaluate(evidence, at: now) {
-      switch action {
-      case .demote(let vrid): deliver(.demotion(Demotion(cause: "it was unreachable"), in: vrid), to: node)
-      case .restore(let vrid): deliver(.demotion(nil, in: vrid), to: node)
-      // The modeled evidence always has the open ports.
-      case .surveyOutages: break
-      }
-    }
-  }
-
-  private func expiryEvidence(of vipd: Node, on node: Int) -> [VRID: DemotionExpiry.Evidence] {
-    var demotions: [VRID: DemotionExpiry.Evidence] = [:]
-    for router in vipd.routers where router.participation.demotion != nil {
-      let livePeers = vipd.members.filter { $0.isConfigured && $0.isAlive(at: now) }
-      let observers = livePeers.map { networks.number(of: $0.node) }.filter { peer in
-        hosts[peer].configurations.contains { $0.vrid == router.vrid }
-      }
-      demotions[router.vrid] = DemotionExpiry.Evidence(
-        checksPass: vipd.conditions.failedTrackers(of: router.configuration).isEmpty,
-        isPortOpen: observers.contains { canConnect(from: $0, to: node) })
-    }
-    return demotions
-  }
-
-  private func evidence(in router: RouterController, of vipd: Node, on holder: Int) -> DemotionRule.Evidence {
-    let standbys = router.members.states.filter { $0.isAlive(at: now) }
-    let liveNodes = [holder] + standbys.map { networks.number(of: $0.node) }
-    var evidence = DemotionRule.Evidence(tenure: now - router.roleHistory.since)
-    evidence.isDemoted = router.participation.demotion != nil
-    evidence.isAddressOwner = router.configuration.priority == .addressOwner
-    evidence.hasFailedCheck = !vipd.conditions.failedTrackers(of: router.configuration).isEmpty
-    evidence.areHooksUnfinished = router.hooks.areUnfinished
-    evidence.wasEverReached = liveNodes.contains { hosts[$0].verifyAttempts[router.vrid]?.hasSucceeded == true }
-    for standby in standbys {
-      let node = networks.number(of: standby.node)
-      let result = hosts[node].verifyAttempts[router.vrid]?.result ?? .unknown
-      evidence.standbys.append(
-        .init(name: standby.node, result: result, reportAge: now - standby.time, roleAge: now - standby.roleBegin))
-      if liveNodes.contains(where: { canConnect(from: $0, to: node) }) { evidence.openNodes.insert(standby.node) }
-    }
-    return evidence
+    let segment = networks.segments[interface - 1]
+    return segment.reaches(target, from: source) && segment.reaches(source, from: target)
   }
 }

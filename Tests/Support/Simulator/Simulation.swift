@@ -1,5 +1,5 @@
 // A whole cluster in virtual time. Every node is a `Node`, as in the daemon, and every message is encoded and decoded.
-// Only the kernels, the network, and the scripts are simulated. The same cluster, events, and seed always give exactly
+// Only the kernels, the network, and the helpers are simulated. The same cluster, events, and seed always give exactly
 // the same run.
 
 import Configuration
@@ -7,6 +7,7 @@ import Failover
 import HookScheduling
 import NetworkTypes
 import RouterTypes
+import Status
 import VRRP
 
 /// Sends packets for ``ExternalEvent/attack(packets:within:)``. Only tests have one.
@@ -35,6 +36,8 @@ public struct Simulation: Sendable {
   var trace: [TraceEvent] = []
   /// The index of the host that receives datagrams to an address.
   var owners: [IPAddress: Int] = [:]
+  /// Whether any virtual router has `verify`.
+  let hasMonitors: Bool
 
   @TaskLocal public static var observer: (any Observer)?
 
@@ -56,12 +59,13 @@ public struct Simulation: Sendable {
     hosts = cluster.nodes.enumerated().map { Host($1, number: $0, networks: networks.names) }
     clients = cluster.clients.map { Client(name: $0) }
     self.random = random
+    hasMonitors = cluster.nodes.flatMap(\.virtualRouters).contains { $0.demotionStep != nil }
     for index in hosts.indices {
       hosts[index].helpers = cluster.scripts.mapValues(SimulatedHelper.init)
       if !cluster.scripts.isEmpty { queue.add(.heartbeat(node: index), at: now) }
       learnAddresses(of: index)
     }
-    if hosts.flatMap(\.configurations).contains(where: { $0.demotionStep != nil }) { queue.add(.verify, at: now) }
+    if hasMonitors { queue.add(.verify, at: now) }
   }
 
   /// Schedules an event, which must not be in the past. Events at the same time happen in the order in which they were
@@ -156,6 +160,7 @@ extension Simulation {
     case .helperReport(let vrid, let node):
       deliver(.hookProgress(vrid), to: node)
     case .verify: verify()
+    case .monitor(let node): deliver(.monitor, to: node)
     case .attack(let interface):
       var attacker = attacker
       attacker?.attack(&self, on: interface)
@@ -228,6 +233,7 @@ extension Simulation {
     let vipd = hosts[node].makeNode()
     hosts[node].vipd = vipd
     hosts[node].isSpinning = false
+    hosts[node].monitoring.startedAt = now
     trace.append(.noticed(hosts[node].name, .started(vipd.configurations)))
     if let drain = hosts[node].drain { take(.drain(drain), on: node) }
     hosts[node].reconciler.updateInterfaces(hosts[node].interfaces)
@@ -286,6 +292,10 @@ extension Simulation {
   private mutating func take(_ input: Host.Input, on node: Int) {
     let name = hosts[node].name
     switch input {
+    case .tracker, .run, .link, .reload, .drain, .terminate, .hookProgress: wakeMonitor(on: node)
+    case .datagram, .frame, .envelope, .addresses, .move, .monitor: break
+    }
+    switch input {
     case .datagram(let datagram): receive(datagram, on: node)
     case .frame(let frame): handle(.frame(frame), on: node)
     case .envelope(let envelope): handle(.envelope(envelope), on: node)
@@ -313,9 +323,7 @@ extension Simulation {
       hosts[node].drain = drain
       trace.append(.noticed(name, .drained(isForced: drain?.isForced)))
       handle(.drain(drain), on: node)
-    case .demotion(let demotion, let vrid):
-      trace.append(.noticed(name, .demoted(vrid, demotion != nil)))
-      handle(.demotion(demotion, in: vrid), on: node)
+    case .monitor: updateMonitor(on: node)
     case .move(let successor):
       handle(.move(Set(hosts[node].configurations.map(\.vrid)), to: successor), on: node)
     case .terminate:
@@ -415,6 +423,11 @@ extension Simulation {
       let vrid = routers[index].vrid
       dampedUntil[vrid] = routers[index].participation.dampingEnd
       if routers[index].hasOwnTrouble { hasOwnTrouble = true }
+      let isDemoted = routers[index].participation.demotion != nil
+      if hosts[node].vipd?.conditions.isStarted == true, isDemoted != hosts[node].demotions.contains(vrid) {
+        hosts[node].demotions.formSymmetricDifference([vrid])
+        trace.append(.noticed(name, .demoted(vrid, isDemoted)))
+      }
       let step = routers[index].election.phase.handover?.step
       guard step != hosts[node].handovers[vrid] else { continue }
       hosts[node].handovers[vrid] = step
@@ -454,7 +467,13 @@ extension Simulation {
 
   private mutating func perform(_ directive: DaemonDirective, on node: Int) {
     switch directive {
-    case .moved(let move): trace.append(.moved(hosts[node].name, move))
+    case .moved, .transition, .membersChanged, .publish: wakeMonitor(on: node)
+    case .remember, .recheck, .drainEnded, .follow, .repeatHooks, .log: break
+    }
+    switch directive {
+    case .moved(let move):
+      trace.append(.moved(hosts[node].name, move))
+      if hasMonitors { _ = hosts[node].history.add(HistoryEntry(move, at: wallClock)) }
     case .remember(let persistedState):
       if persistedState.pinned != hosts[node].persistedState.pinned {
         trace.append(.noticed(hosts[node].name, .pinned(persistedState.pinned ?? [])))
@@ -475,7 +494,7 @@ extension Simulation {
       changeHelper(of: vrid, on: node, isNewOrder: true) { [now] helper in
         helper.repeatHooks(includingAllScripts: includesAllScripts, at: now)
       }
-    case .membersChanged, .log, .publish: break  // The simulation has no status or log.
+    case .membersChanged, .log, .publish: break  // The simulation has no log.
     }
   }
 }

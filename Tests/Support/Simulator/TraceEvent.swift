@@ -64,7 +64,7 @@ public enum TraceEvent: Sendable, Hashable {
     /// Whether priorities do not tell what the node does: it is demoted, it ignores a failed check, its firewall
     /// refuses its packets, or it backs off after an aborted handover.
     case ownTrouble(Bool)
-    /// The demotion rule has demoted the node, or has ended its demotion.
+    /// A demotion of the node has begun, or has ended for another reason than a boot.
     case demoted(VRID, Bool)
   }
 }

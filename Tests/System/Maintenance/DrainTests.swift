@@ -96,7 +96,7 @@ struct DrainTests {
       try await cluster.holder(is: "n1")
       try cluster.start("n3")
       try await cluster.wait(until: "n3 is a standby") { try cluster.router(on: "n3").state == .backup }
-      #expect(try cluster.router(on: "n3").isPinned == nil)
+      #expect(try cluster.router(on: "n3").isPinned == false)
     }
   }
 

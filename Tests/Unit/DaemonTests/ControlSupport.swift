@@ -24,7 +24,6 @@ final class FakeDaemon: ControlSource {
   private struct State {
     var status: NodeStatus
     var statusCount = 0
-    var alertUpdateCount = 0
     var reloads: [Result<String, ControlFailure>] = []
     var reloadCount = 0
     var drains: [DrainRequest?] = []
@@ -40,24 +39,14 @@ final class FakeDaemon: ControlSource {
     self.events = events
   }
 
-  func status(with watch: ClusterWatch) async -> NodeStatus {
+  func readout() async -> Readout {
     let status = state.withLock { $0.status }
     state.withLock { $0.statusCount += 1 }
     await waitWhileFrozen()
-    return status
+    return (status, history.log)
   }
 
-  func localState() async -> LocalState { .alone(named: "n") }
-  func publishReport(_ report: ReportMessage) {}
-  func perform(_ action: WatchAction) {}
-
-  func updateAlerts(with view: ClusterView) -> Bool {
-    state.withLock { $0.alertUpdateCount += 1 }
-    return false
-  }
-
-  func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure) -> ControlConfirmation
-  {
+  func execute(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {
     ControlConfirmation(try await message(for: command))
   }
 
@@ -87,8 +76,6 @@ final class FakeDaemon: ControlSource {
 
   var reloadCount: Int { state.withLock { $0.reloadCount } }
   var statusCount: Int { state.withLock { $0.statusCount } }
-  /// How often `ClusterWatch` has evaluated the demotions and the alerts.
-  var alertUpdateCount: Int { state.withLock { $0.alertUpdateCount } }
 
   func set(_ change: @Sendable (inout NodeStatus) -> Void) { state.withLock { change(&$0.status) } }
 
@@ -408,11 +395,5 @@ extension TransitionRecord {
 }
 
 extension RunningNode {
-  /// The status without the other nodes' reports.
-  nonisolated func status() async -> NodeStatus {
-    let parts = await makeStatusInputsWithFreshCounters()
-    let snapshot = parts.snapshot
-    let view = ClusterView(snapshot.localState, reports: [:], wallClock: snapshot.wallClock)
-    return snapshot.status(with: view, statistics: parts.statistics)
-  }
+  nonisolated func status() async -> NodeStatus { await readout().status }
 }

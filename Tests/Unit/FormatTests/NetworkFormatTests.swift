@@ -38,6 +38,10 @@ struct NetworkFormatTests {
     #expect(hello.routers.map(\.healthyPriority.rawValue) == [250, 240])
     #expect(
       hello.routers.map(\.fitness.priority) == [232, 254] && hello.routers.map(\.fitness.isHealthy) == [false, true])
+    let standings = hello.routers.map {
+      $0.fitness.inferredStanding(healthyPriority: $0.healthyPriority, demotionStep: 18)
+    }
+    #expect(hello.routers.allSatisfy { $0.fitness.standing == .unreported } && standings == [.onlyDemoted, .pinned])
     #expect(hello.routers.map(\.roleAge) == [.milliseconds(12_014), .milliseconds(1031)])
     #expect(hello.routers[0].addresses == [AddressDigest(ip("10.0.10.40")), AddressDigest(ip("10.0.10.39"))])
     #expect(hello.routers[0].rawPenalty == 21 && hello.routers[0].toleratedFailures?.trackersDigest == 1_629_584_044)
@@ -50,13 +54,16 @@ struct NetworkFormatTests {
     let isComplete = status.add(try messages().flatMap(\.statusParts))
     #expect(isComplete && StatusPart.all(of: status.encoded).first?.digest == status.digest)
     let message = try #require(ReportMessage(decoding: status.encoded))
-    #expect(message.encoded == status.encoded)
+    var rewritten = try WireStatus(serializedBytes: message.encoded)
+    for index in rewritten.roles.indices { rewritten.roles[index].clearIsDemoted() }
+    #expect(rewritten.encoded == status.encoded)
 
     let report = message.report
     #expect(report.version == "0.11.6" && report.digest == "fa3c5be901dc4f75" && !report.isDrained)
     #expect(report.health.problems.map(\.kind) == [.demoted, .failedScript])
     #expect(report.trackers.map(\.name) == ["site", "page", "port", "daemon", "load", "link", "line", "proxy"])
     #expect(report.roles.map(\.state) == [.backup, .active] && report.roles.map(\.isPinned) == [false, true])
+    #expect(report.roles.map(\.isDemoted) == [true, false])
     #expect(report.roles[0].reachability?.portSurvey == PortSurvey(openNodes: ["n2"], closedNodes: ["n3"]))
     #expect(message.moves.last?.kind == .move(from: "n2", to: "n1") && message.transitions.last?.to == .active)
   }

@@ -191,8 +191,9 @@ struct AlertTimingTests {
   }
 
   private func alertState(_ state: State, text: String) -> AlertState {
-    let local = state == .starting ? swarm1(state: .backup, holder: nil, since: .zero) : swarm1()
-    let problem = Problem(.tracker, severity: state == .critical ? .critical : .warning, subject: "\(state)", text)
+    var local = state == .starting ? swarm1(state: .backup, holder: nil, since: .zero) : swarm1()
+    if state == .critical { local.report.roles[0].setFault("proxy fails", .outage) }
+    let problem = Problem(.tracker, subject: "\(state)", text)
     var second = report(priority: 150)
     second.report.health.problems = [.ok, .starting].contains(state) ? [] : [problem]
     return AlertState(clusterView(local, reports: ["swarm2": second, "swarm3": report(priority: 100)]))

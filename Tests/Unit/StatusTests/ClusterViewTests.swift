@@ -214,7 +214,7 @@ struct ClusterViewTests {
     Situation(
       testDescription: "the service has failed everywhere",
       status: changed(swarm1()) {
-        $0.report.roles[0].fault = .init("proxy fails", .outage)
+        $0.report.roles[0].setFault("proxy fails", .outage)
         $0.report.health = NodeHealth(isHealthy: false, problems: [Problem(.tracker, "proxy fails: refused")])
       }, swarm2: report(priority: 30, problem: "proxy fails"), swarm3: report(priority: 20, problem: "proxy fails"),
       problems: [
@@ -248,7 +248,7 @@ struct ClusterViewTests {
     ])
   func service(_ impact: Impact, _ expected: String) throws {
     var holder = report(priority: 250, state: .active, holder: "swarm2", problem: "a check is down")
-    holder.report.roles[0].fault?.impact = impact
+    holder.report.roles[0].impact = impact
     holder.report = try #require(holder.report.received)
     let reports = ["swarm2": holder, "swarm3": report(priority: 100, holder: "swarm2")]
     let summary = clusterView(swarm1(state: .backup, holder: "swarm2"), reports: reports)
@@ -267,7 +267,7 @@ struct ClusterViewTests {
 
   @Test("A container that is starting on the holder does not hide a dead node")
   func startingContainer() {
-    let status = Self.changed(swarm1()) { $0.report.roles[0].fault = .init("its container is starting", .unknown) }
+    let status = Self.changed(swarm1()) { $0.report.roles[0].setFault("its container is starting", .unknown) }
     var reports = ["swarm2": Self.standby, "swarm3": Self.standby]
     #expect(clusterView(status, reports: reports).summary.level == .starting)
     reports["swarm3"]?.age = .seconds(60)
@@ -320,7 +320,7 @@ struct ClusterViewTests {
   @Test("A standby that has lost its own link does not make the address unreachable")
   func brokenObserver() {
     var standby = Self.standby
-    standby.report.roles[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
+    standby.report.roles[0].reachability = Reachability(result: .unreachable, hasSucceeded: true).withoutFailure
     standby.report.health.problems = [Problem(.blocked, virtualRouter: "ingress", "eth0 is down")]
     #expect(
       clusterView(swarm1(), reports: ["swarm2": standby]).summary.addresses.map(\.state) == [
@@ -348,7 +348,7 @@ struct ClusterViewTests {
     ]
     var role = swarm1().report.roles[0]
     for impact in [Impact.harmless, .outage, .outage, .unknown, .harmless, .harmless] {
-      role.fault = .init("proxy fails", impact)
+      role.setFault("proxy fails", impact)
       history += [HistoryEntry(healthChangeOf: role, on: "swarm1", history: history, at: now)].compactMap(\.self)
     }
     #expect(history.map(\.isHealthy) == [nil, false, true])
@@ -384,7 +384,7 @@ struct ClusterViewTests {
     let long = String(repeating: "ä", count: 10_000)
     status.report.health = NodeHealth(
       isHealthy: false, problems: Array(repeating: Problem(.tracker, subject: long, long, advice: long), count: 100))
-    status.report.trackers = Array(repeating: .init(name: "t", failure: long), count: 100)
+    status.report.trackers = Array(repeating: .init(name: "t", up: false, detail: long), count: 100)
     let transitions = Array(
       repeating: ControlEvent(time: wallClock.timestamp(), kind: .transition, message: long), count: 100)
     let report = ReportMessage(limiting: status.report, transitions: transitions, moves: [])
@@ -418,7 +418,7 @@ struct ClusterViewTests {
       line(dead, dead) == "WARNING: swarm2 and swarm3 do not answer, so 10.0.10.39 has no standby; swarm1 holds it")
 
     var booted = Self.standby
-    booted.report.roles[0].fault = .init("proxy is not checked yet", .unknown)
+    booted.report.roles[0].setFault("proxy is not checked yet", .unknown)
     #expect(
       line(Self.standby, booted)
         == "STARTING: the health checks of swarm3 have no result yet; 10.0.10.39 passes its checks")
@@ -454,7 +454,7 @@ struct ClusterViewTests {
 
   @Test("An unhealthy holder beside a drained node brings the advice to resume that node")
   func drainedRescuer() {
-    let status = Self.changed(swarm1()) { $0.report.roles[0].fault = .init("proxy fails", .outage) }
+    let status = Self.changed(swarm1()) { $0.report.roles[0].setFault("proxy fails", .outage) }
     let summary = clusterView(status, reports: ["swarm2": report(priority: 1, isDrained: true)]).summary
     #expect(summary.problems.first?.fix.advice?.contains("vipctl resume") == true)
   }

@@ -39,7 +39,7 @@ struct DemotionRuleTests {
     }
 
     mutating func demoteHolder() {
-      local.report.health.problems.append(Problem(.demoted, virtualRouter: "ingress", "demoted"))
+      local.report.roles[0].isDemoted = true
     }
 
     var view: ClusterView {
@@ -190,21 +190,21 @@ struct DemotionRuleTests {
       }
     }
     expectAdvice(endingIn: "`vipctl drain` there moves the address")
-    situation.changeStandbys { $0.report.roles[0].fault = .init("proxy fails", .outage) }
+    situation.changeStandbys { $0.report.roles[0].setFault("proxy fails", .outage) }
     expectAdvice(endingIn: "the firewall on swarm1")
 
     situation.changeStandbys { standby in
-      standby.report.roles[0].fault = .init("it is demoted", .harmless)
-      standby.report.health.problems = [Problem(.demoted, virtualRouter: "ingress", "demoted")]
+      standby.report.roles[0].setFault("it is demoted", .harmless)
+      standby.report.roles[0].isDemoted = true
     }
     expectAdvice(endingIn: "`vipctl resume` on swarm2 to end its demotion, and then `vipctl drain` on swarm1")
     situation.demoteHolder()
-    situation.local.report.roles[0].fault = .init("it is demoted", .harmless)
+    situation.local.report.roles[0].setFault("it is demoted", .harmless)
     expectAdvice(endingIn: "`vipctl resume` on swarm2 to end its demotion")
     situation.other.result?.portSurvey = PortSurvey(openNodes: [], closedNodes: ["swarm2"])
     expectAdvice(endingIn: "`vipctl resume` on swarm3 to end its demotion")
 
-    situation.local.report.roles[0].fault = .init("proxy fails", .outage)
+    situation.local.report.roles[0].setFault("proxy fails", .outage)
     expectAdvice(endingIn: "`vipctl resume` on swarm3 to end its demotion")
     situation.other.report.isDrained = true
     expectAdvice(endingIn: "`vipctl resume` on swarm3, provided that its maintenance is over")

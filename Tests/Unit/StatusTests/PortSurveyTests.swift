@@ -69,7 +69,7 @@ struct PortSurveyTests {
   @Test("Each demotion expires after ten minutes, if the checks pass and the port is open", arguments: expiryRows)
   func expiry(_ row: Row) {
     var demoted = row.situation
-    demoted.local.report.health.problems = [Problem(.demoted, virtualRouter: "ingress", "demoted")]
+    demoted.local.report.roles[0].isDemoted = true
     var policy = DemotionPolicy()
     let timeline = [(0, demoted), (599, demoted), (600, demoted), (601, row.situation), (602, demoted)]
     let expirations = timeline.map { second, situation in
@@ -209,7 +209,7 @@ struct PortSurveyTests {
     var reachedBefore = allowList
     reachedBefore.successor.report.roles[0].reachability?.hasSucceeded = true
     var unhealthy = allowList
-    unhealthy.local.report.roles[0].fault = .init("proxy fails", .outage)
+    unhealthy.local.report.roles[0].setFault("proxy fails", .outage)
     var conflict = allowList
     conflict.local.report.health.problems = [Problem(.addressConflict, address: "10.0.10.39", "another host has it")]
     let summaries = [allowList, reachedBefore, unhealthy, conflict].map(\.view.summary)
@@ -221,7 +221,7 @@ struct PortSurveyTests {
     arguments: [Reachability.Result.unreachable, .unreliable, .reachable, .unknown], [true, false])
   func outageOfUnhealthyHolder(result: Reachability.Result, hasSucceeded: Bool) {
     var situation = Situation()
-    situation.local.report.roles[0].fault = .init("proxy fails", .outage)
+    situation.local.report.roles[0].setFault("proxy fails", .outage)
     situation.successor.report.roles[0].reachability = Reachability(result: result, hasSucceeded: hasSucceeded)
     let summary = situation.view.summary
     let isOutage = result == .unreachable && hasSucceeded

@@ -50,10 +50,10 @@ func report(
   problem: String? = nil, isDrained: Bool = false, isStopped: Bool = false, age: Duration = .milliseconds(400),
   unchanged: Duration = .seconds(60)
 ) -> ClusterView.KnownReport {
-  let fault = isDrained ? NodeReport.Fault("it is drained", .harmless) : problem.map { NodeReport.Fault($0, .outage) }
   let role = NodeReport.Role(
     name: "ingress", state: state, effectivePriority: priority, began: UInt32(wallClock.components.seconds - 3600),
-    activeNode: holder, fault: fault, addresses: [ip(39)], isInstalled: state == .active,
+    activeNode: holder, fault: isDrained ? "it is drained" : problem,
+    impact: problem == nil || isDrained ? .harmless : .outage, addresses: [ip(39)], isInstalled: state == .active,
     checks: problem == nil ? .passing : .failing)
   let problems = [problem.map { Problem(.tracker, $0) }, isDrained ? drain : nil].compactMap(\.self)
   let report = NodeReport(

@@ -246,8 +246,7 @@ private struct Daemon {
   /// Waits until a client follows the events.
   func untilConnected() async throws {
     let limit = ContinuousClock.now + .seconds(30)
-    // The first listener is the server's own.
-    while source.events.listenerCount < 2 {
+    while source.events.listenerCount == 0 {
       guard ContinuousClock.now < limit else { throw ControlFailure("no client has connected") }
       try await Task.sleep(for: .milliseconds(5))
     }
@@ -260,16 +259,9 @@ private final class FakeSource: ControlSource {
   private let refusesReloads = Mutex(false)
   private let reloadTime = Mutex(Duration.zero)
 
-  func localState() async -> LocalState { .alone(named: "n") }
-  func publishReport(_ report: ReportMessage) {}
-  func perform(_ action: WatchAction) {}
-  func updateAlerts(with view: ClusterView) -> Bool { false }
-  func status(with watch: ClusterWatch) async -> NodeStatus {
-    .failedOver.summarized
-  }
+  func readout() async -> Readout { (NodeStatus.failedOver.summarized, history.log) }
 
-  func execute(_ command: ControlCommand, with watch: ClusterWatch) async throws(ControlFailure) -> ControlConfirmation
-  {
+  func execute(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {
     ControlConfirmation(try await message(for: command))
   }
 

@@ -130,10 +130,10 @@ extension NodeStatus {
   /// This status with the summary that its vipd would make. A healthy holder has two ready standbys. Any other node
   /// still waits for the first reports of its peers.
   var summarized: NodeStatus {
-    var local = LocalState.alone(named: node)
-    local.uptime = uptime
-    local.report.health = health
-    local.file.rejected = configuration.rejected
+    var local = LocalState(
+      name: node, report: NodeReport(version: "", digest: "", health: health), uptime: uptime,
+      file: ConfigurationStatus("", digest: "", loaded: .zero, rejected: configuration.rejected), nodeNames: [node],
+      elections: [], peers: [])
     local.nodeNames += peers.map(\.node)
     local.peers = peers.compactMap { peer in IPAddress(peer.address).map { PeerState(name: peer.node, address: $0) } }
     for name in virtualRouters.map(\.name).uniqued { local.add(virtualRouters.filter { $0.name == name }) }
@@ -177,7 +177,8 @@ extension LocalState {
       NodeReport.Role(
         name: first.name, state: first.state, effectivePriority: first.effectivePriority,
         activeNode: first.activeRouter?.node,
-        fault: first.problem.map { .init($0, .outage) }, addresses: addresses, isInstalled: missing == nil,
+        fault: first.problem, impact: first.problem == nil ? .harmless : .outage, addresses: addresses,
+        isInstalled: missing == nil,
         checks: .failing))
   }
 }

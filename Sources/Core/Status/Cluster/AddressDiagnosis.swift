@@ -97,7 +97,7 @@ struct AddressDiagnosis {
       return isFit && cluster.portState(of: member.node, in: router) != .closed
     }
     // Prefer a demoted node, because an admin may still be working on a drained one.
-    let demoted = working.first { $0.isDemoted && !$0.known.report.isDrained }
+    let demoted = working.first { $0.role.isDemoted && !$0.known.report.isDrained }
     return demoted ?? working.first(where: \.known.report.isDrained)
   }
 
@@ -163,7 +163,7 @@ struct AddressDiagnosis {
   /// Why each node cannot hold the addresses; nil if no node reports a cause.
   private var causesOfAllNodes: String? {
     let causes = members.compactMap { member in
-      member.role.fault.map { fault in "\(member.node): \(fault.text)" }
+      member.role.fault.map { fault in "\(member.node): \(fault)" }
     }
     return causes.isEmpty ? nil : causes.joined(separator: "; ")
   }
@@ -201,7 +201,7 @@ struct AddressDiagnosis {
 
   private func unhealthyHolder(_ holder: String) -> Problem? {
     guard let role = cluster.member(holder, in: router)?.role else { return nil }
-    guard role.impact == .outage, let cause = role.fault?.text else { return nil }
+    guard role.impact == .outage, let cause = role.fault else { return nil }
     let text = "\(holder) holds it, but \(cause)"
     guard let standby = standbyToResume else {
       return location.problem(.unhealthyHolder, .critical, "\(text); \(reasonToStay(of: role))")

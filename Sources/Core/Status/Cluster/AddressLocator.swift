@@ -90,20 +90,15 @@ struct AddressLocator {
     guard !holders.isEmpty else { return view }
     // Right after a move, the results may still describe the previous holder.
     if let tenure, tenure < OutsideView.settlingTime { return view }
-    let observers = members.filter { !holders.contains($0.node) && isReliableObserver($0) }
+    // A node that has just changed its role may have lacked its link a moment ago.
+    let observers = members.filter { !holders.contains($0.node) && $0.since >= OutsideView.settlingTime }
     let isReached = observers.contains { $0.role.reachability?.result == .reachable }
     for observer in observers {
       // A demoted node's network may still be broken, so its failure casts no doubt on another node's success.
-      if isReached, observer.isDemoted, observer.role.reachability?.isFailure == true { continue }
+      if isReached, observer.role.isDemoted, observer.role.reachability?.isFailure == true { continue }
       view.nodes[observer.node] = observer.role.reachability
     }
     return view
-  }
-
-  /// Whether a node's result of `verify` says something about the holder. A node that has just changed its role may
-  /// have lacked its link a moment ago.
-  private func isReliableObserver(_ member: ReportedRole) -> Bool {
-    !member.failsBecauseOfOwnNetwork && member.since >= OutsideView.settlingTime
   }
 
   // MARK: The successor
@@ -124,7 +119,7 @@ struct AddressLocator {
 
   private func successorStatus(holders: [String]) -> SuccessorStatus {
     guard let holder = holders.first else { return .noHolder }
-    if cluster.lacksKey { return .unknown(reason: "no cluster key") }
+    if cluster.local.lacksKey { return .unknown(reason: "no cluster key") }
     if election.followsPrimary {
       let hasOtherCandidate = members.contains { $0.node != holder }
       return hasOtherCandidate ? .nextPrimary : .nobody(reason: reasonForNoSuccessor(of: holder))
@@ -159,7 +154,7 @@ struct AddressLocator {
 
   /// Why the successor is not ready; nil if it is ready.
   private func obstacle(for next: ReportedRole, toReplacing holder: String, isSplitBrain: Bool) -> String? {
-    if let problem = next.role.fault?.text { return problem }
+    if let problem = next.role.fault { return problem }
     if cutOffStandbys.contains(next.node) { return "no IP packets pass between it and \(holder)" }
     if closedStandbys.contains(where: { $0.node == next.node }) { return "\(election.verifiedPortInWords) is closed" }
     return isSplitBrain ? nil : mismatch(of: next, with: holder)
@@ -197,7 +192,7 @@ struct AddressLocator {
     }
     let reasons = others.compactMap { node -> String? in
       if silent.contains(node) { return "\(node) does not answer" }
-      guard let problem = cluster.member(node, in: router)?.role.fault?.text else { return nil }
+      guard let problem = cluster.member(node, in: router)?.role.fault else { return nil }
       return "\(node): \(problem)"
     }
     return reasons.isEmpty ? "none participates" : reasons.joined(separator: "; ")

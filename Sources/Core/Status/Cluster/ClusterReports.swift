@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import Peers
-import ProblemTypes
 import RouterTypes
 import TextOutput
 import VRRP
@@ -16,26 +15,11 @@ struct ReportedRole {
   var state: StateName
   /// How long the node has been in its state.
   var since: Duration
-  /// Whether the node is demoted in this virtual router.
-  var isDemoted: Bool
 
   /// Whether the node is neither drained nor demoted, and its checks pass.
   var isHealthy: Bool { role.fault == nil && role.checks != .failing }
 
   var isHealthyStandby: Bool { state == .backup && isHealthy }
-
-  /// Whether the node's `verify` fails while it lacks its link or is behind a closed firewall. Such a failure says
-  /// nothing about the holder.
-  var failsBecauseOfOwnNetwork: Bool {
-    guard role.reachability?.isFailure == true else { return false }
-    return known.report.has(.blocked, in: role.name) || known.report.has(.firewall, in: role.name)
-  }
-}
-
-extension NodeReport {
-  fileprivate func has(_ kind: Problem.Kind, in router: String) -> Bool {
-    health.problems.contains { $0.kind == kind && $0.virtualRouter == router }
-  }
 }
 
 /// The reports of all nodes at one moment. It is a class, so that its readers share one copy.
@@ -45,8 +29,6 @@ final class ClusterReports: Sendable {
   let reports: [String: ClusterView.KnownReport]
   /// The nodes whose reports describe them as they are now, in the cluster file's order.
   let liveNodes: [(name: String, known: ClusterView.KnownReport)]
-  /// Whether this node is a plain VRRP router. It then knows the other nodes only by the holder's advertisements.
-  let lacksKey: Bool
   /// Whether this node has lost its network, and has heard from no peer since. The peers may still be serving.
   let isCutOff: Bool
 
@@ -57,7 +39,7 @@ final class ClusterReports: Sendable {
   /// - Parameter wallClock: the time since 1970.
   init(_ local: LocalState, peerReports: [String: ClusterView.KnownReport], wallClock: Duration) {
     var reports = peerReports
-    reports[local.name] = ClusterView.KnownReport(report: local.report.limited, age: .zero, unchanged: local.unchanged)
+    reports[local.name] = ClusterView.KnownReport(report: local.report, age: .zero, unchanged: local.unchanged)
     self.local = local
     self.reports = reports
     helloSenders = local.nodeNames.filter { name in
@@ -65,7 +47,6 @@ final class ClusterReports: Sendable {
       return local.peer(name)?.contact == .hellos && reports[name]?.report.isStopped != true
     }
     liveNodes = helloSenders.compactMap { name in reports[name].map { (name, $0) } }
-    lacksKey = local.report.health.problems.contains { $0.kind == .noKey }
 
     let lacksNetwork = !local.elections.isEmpty && local.elections.allSatisfy(\.isCutOff)
     let wasAnsweredSince = liveNodes.contains { $0.name != local.name && $0.known.age <= local.unchanged }
@@ -82,12 +63,8 @@ final class ClusterReports: Sendable {
           node == local.name ? MemberRole(state: role.state, since: election.since) : election.memberRoles[node]
         let reportedAge = role.began.map { max(.zero, wallClock - .seconds($0)) }
         let since = elected?.since ?? reportedAge ?? known.unchanged
-        // Use this node's untruncated report, so that the limit on problems cannot hide a demotion from `DemotionRule`.
-        let fullReport = node == local.name ? local.report : known.report
         members[role.name, default: []].append(
-          ReportedRole(
-            node: node, known: known, role: role, state: elected?.state ?? role.state, since: since,
-            isDemoted: fullReport.has(.demoted, in: role.name)))
+          ReportedRole(node: node, known: known, role: role, state: elected?.state ?? role.state, since: since))
       }
     }
     rolesByRouter = members

@@ -10,23 +10,14 @@ import VRRP
 /// The whole cluster, as one node sees it at one moment.
 public struct ClusterView: Sendable {
   /// What another node has reported.
-  public struct KnownReport: Sendable {
-    public var report: NodeReport
+  struct KnownReport: Sendable {
+    var report: NodeReport
     /// Time since the node's last hello.
-    public var age: Duration
+    var age: Duration
     /// For how long the node has reported the same roles and cluster file.
-    public var unchanged: Duration
+    var unchanged: Duration
     /// By how many seconds the node's clock is ahead of this host's; nil if the clocks agree.
-    public var clockError: Int?
-
-    public init(
-      report: NodeReport, age: Duration, unchanged: Duration, clockError: Int? = nil
-    ) {
-      self.report = report
-      self.age = age
-      self.unchanged = unchanged
-      self.clockError = clockError
-    }
+    var clockError: Int?
   }
 
   let cluster: ClusterReports
@@ -42,7 +33,7 @@ public struct ClusterView: Sendable {
   ///   - earlierTenures: from ``HistoryLog/earlierTenures(localNode:)``.
   ///   - closedPorts: from ``ClosedPortWatch/confirmed``.
   ///   - wallClock: the time since 1970.
-  public init(
+  init(
     _ local: LocalState, reports: [String: KnownReport], history: [HistoryEntry] = [],
     earlierTenures: [String: EarlierTenure] = [:], closedPorts: Set<ClosedPortWatch.Standby> = [], wallClock: Duration
   ) {
@@ -74,7 +65,4 @@ public struct ClusterView: Sendable {
       uncheckedNodes: cluster.uncheckedNodes)
     for diagnosis in diagnoses { handoverRisks[diagnosis.election.vrid] = diagnosis.location.risks }
   }
-
-  /// Whether a node of the cluster file does not answer.
-  public func isSilent(_ node: String) -> Bool { cluster.isSilent(node) }
 }

@@ -25,7 +25,7 @@ extension ClusterView {
   var expiryEvidence: [VRID: DemotionExpiry.Evidence] {
     var demotions: [VRID: DemotionExpiry.Evidence] = [:]
     for election in cluster.local.elections {
-      guard let own = cluster.member(cluster.local.name, in: election.name), own.isDemoted else { continue }
+      guard let own = cluster.member(cluster.local.name, in: election.name), own.role.isDemoted else { continue }
       demotions[election.vrid] = DemotionExpiry.Evidence(
         checksPass: own.role.checks != .failing,
         isPortOpen: cluster.portState(of: own.node, in: election.name) == .open)
@@ -48,7 +48,7 @@ extension ClusterReports {
     guard election.failsOver, election.holders.count == 1, let holder = member(election.holders[0], in: election.name)
     else { return nil }
     var evidence = DemotionRule.Evidence(tenure: holder.since)
-    evidence.isDemoted = holder.isDemoted
+    evidence.isDemoted = holder.role.isDemoted
     evidence.isAddressOwner = holder.role.effectivePriority == Priority.addressOwner.rawValue
     evidence.followsPrimary = election.followsPrimary
     evidence.hasFailedCheck = holder.role.checks == .failing
@@ -129,7 +129,7 @@ extension ClusterReports {
 
 extension ReportedRole {
   fileprivate var verifyResult: DemotionRule.Standby.Result {
-    guard let reachability = role.reachability, !failsBecauseOfOwnNetwork else { return .unknown }
+    guard let reachability = role.reachability else { return .unknown }
     switch reachability.result {
     case .unknown: return .unknown
     case .reachable: return .reaches

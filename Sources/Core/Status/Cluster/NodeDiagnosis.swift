@@ -26,7 +26,7 @@ struct NodeDiagnosis {
   private var ownName: String { cluster.local.name }
 
   private func problems(of node: String) -> [Problem] {
-    if cluster.lacksKey, node != ownName { return [] }
+    if cluster.local.lacksKey, node != ownName { return [] }
     if cluster.hasKeyMismatch(node) {
       let text = "messages in its name have a different cluster key than that of \(ownName)"
       return [
@@ -53,7 +53,8 @@ struct NodeDiagnosis {
     // Drop this node's generic warning about a rejected reload, because `problems(of:)` adds the actual errors.
     let shown = report.health.problems.filter { node != ownName || $0 != .rejectedReload }
     return shown.map { reported in
-      var problem = reported
+      // Only what travels between the nodes counts, so that all of them come to the same summary.
+      var problem = reported.asReported()
       problem.node = node
       // If the same check passes on another node, its keys are right.
       if problem.kind == .tracker, passesOnAnyNode(tracker: problem.subject) { problem.fix.advice = nil }
@@ -74,7 +75,7 @@ struct NodeDiagnosis {
   }
 
   private func passesOnAnyNode(tracker name: String?) -> Bool {
-    cluster.liveNodes.flatMap(\.known.report.trackers).contains { $0.name == name && $0.failure == nil }
+    cluster.liveNodes.flatMap(\.known.report.trackers).contains { $0.name == name && $0.up }
   }
 
   /// One warning if the live nodes' configurations differ. It names the minority first, and is the same on all nodes.

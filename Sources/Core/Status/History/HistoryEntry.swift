@@ -112,7 +112,7 @@ extension HistoryEntry {
     guard isHealthy != wasHealthy else { return nil }
     // Record nothing if the successor has already recorded its takeover: this node is about to stop being the holder.
     if let last, last.isMove, last.from == node, last.to != nil { return nil }
-    let cause = isHealthy ? "healthy again" : "unhealthy: \(role.fault?.text ?? "unknown")"
+    let cause = isHealthy ? "healthy again" : "unhealthy: \(role.fault ?? "unknown")"
     self.init(
       time: (last?.timeOfNextEntry(at: now) ?? now).timestamp(), virtualRouter: role.name,
       kind: .health(isHealthy: isHealthy, holder: node),

@@ -66,7 +66,7 @@ public struct HistoryWriter: Sendable {
       var role = role
       // Treat a routing-mesh service without tasks as unhealthy: no check fails for it, but clients are not served.
       let meshOutage = local.report.health.problems.first { $0.kind == .swarm && $0.virtualRouter == role.name }
-      if let meshOutage, role.impact == .harmless { role.fault = NodeReport.Fault(meshOutage.text, .outage) }
+      if let meshOutage, role.impact == .harmless { role.setFault(meshOutage.text, .outage) }
       return HistoryEntry(healthChangeOf: role, on: local.name, history: view.history, at: wallClock)
     }
   }

@@ -10,7 +10,7 @@ extension AddressSummary: Codable {
     @ExplicitNull var next: String?
     var isReady: Bool
     var reason: String?
-    var isNextUnknown: Bool?
+    @OmittedIfFalse var isNextUnknown: Bool = false
     var state: AddressSummary.State
     var checks: CheckSummary?
     var outsideView: OutsideView?
@@ -29,7 +29,7 @@ extension AddressSummary: Codable {
     }
 
     var successor: SuccessorStatus {
-      if isNextUnknown == true { return .unknown(reason: reason) }
+      if isNextUnknown { return .unknown(reason: reason) }
       if let node = next { return isReady ? .ready(node: node) : .notReady(node: node, reason: reason) }
       if isReady { return .nextPrimary }
       guard let reason else { return .noHolder }
@@ -50,7 +50,7 @@ extension AddressSummary: Codable {
   public func encode(to encoder: any Encoder) throws {
     let fields = Fields(
       virtualRouter: virtualRouter, addresses: addresses, holders: holders, since: since, next: successor.node,
-      isReady: successor.isReady, reason: successor.reason, isNextUnknown: successor.isUnknown.nilIfFalse,
+      isReady: successor.isReady, reason: successor.reason, isNextUnknown: successor.isUnknown,
       state: state, checks: checks, outsideView: outsideView, isPinned: isPinned,
       movesLastHour: movesLastHour)
     try fields.encode(to: encoder)

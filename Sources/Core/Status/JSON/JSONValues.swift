@@ -60,7 +60,22 @@ public struct ExplicitNull<Value: Codable & Sendable & Hashable>: Codable, Senda
   public func encode(to encoder: any Encoder) throws { try wrappedValue.encode(to: encoder) }
 }
 
-extension Bool {
-  /// True or nil, for a JSON key that is omitted when it is false.
-  var nilIfFalse: Bool? { self ? true : nil }
+/// A flag whose key is present only while it is set.
+@propertyWrapper
+public struct OmittedIfFalse: Codable, Sendable, Hashable {
+  public var wrappedValue: Bool
+
+  public init(wrappedValue: Bool) { self.wrappedValue = wrappedValue }
+}
+
+extension KeyedDecodingContainer {
+  func decode(_ type: OmittedIfFalse.Type, forKey key: Key) throws -> OmittedIfFalse {
+    OmittedIfFalse(wrappedValue: try decodeIfPresent(Bool.self, forKey: key) ?? false)
+  }
+}
+
+extension KeyedEncodingContainer {
+  mutating func encode(_ flag: OmittedIfFalse, forKey key: Key) throws {
+    if flag.wrappedValue { try encode(true, forKey: key) }
+  }
 }

@@ -35,24 +35,26 @@ public struct DaemonStatistics: Sendable {
 
 extension StatusSnapshot {
   /// - Parameter view: the view that was built from this snapshot's ``localState``.
-  public func status(with view: ClusterView, statistics: DaemonStatistics) -> NodeStatus {
+  public func status(with view: ClusterView, in configuration: ClusterConfiguration, statistics: DaemonStatistics)
+    -> NodeStatus
+  {
     let local = view.cluster.local
     return NodeStatus(
       cluster: configuration.name,
       node: name,
-      version: daemon.version,
-      uptime: daemon.uptime,
-      virtualRouters: virtualRouters(of: local),
-      trackers: helpers.trackers.map(status(of:)),
+      version: version,
+      uptime: uptime,
+      virtualRouters: virtualRouters(of: local, in: configuration),
+      trackers: trackers.map(addingWeight),
       peers: peerAddresses.map { status(of: $0, local.peer($0.node)) },
-      hooks: helpers.hooks,
+      hooks: hooks,
       connections: statistics.connections,
       addresses: configuration.nodes.first { $0.name.rawValue == name }?.addresses.map(\.description),
       nodes: view.nodes,
       summary: view.summary,
       silences: Silences.all(in: view.history, at: wallClock),
       health: local.report.health,
-      configuration: daemon.file,
+      configuration: file,
       timerDelay: statistics.timerDelay,
       pid: statistics.pid,
       signing: configuration.signing?.summary,
@@ -83,32 +85,18 @@ extension StatusSnapshot {
     node.claims.sorted(node.members).map { claim, observations in AddressConflictStatus(claim, observations, at: now) }
   }
 
-  private func status(of tracker: TrackerState) -> TrackerStatus {
+  private func addingWeight(to tracker: TrackerStatus) -> TrackerStatus {
     let uses = node.routers.flatMap(\.configuration.trackers).filter { $0.tracker == tracker.name }
     let weights = Set(uses.map(\.weight))
-    let statistics = tracker.statistics
-    return TrackerStatus(
-      name: tracker.name,
-      kind: tracker.definition.kind.key,
-      up: tracker.result == .up,
-      weight: weights.count == 1 ? weights.first : nil,
-      since: tracker.since,
-      detail: tracker.detail,
-      pending: tracker.result == .pending,
-      primary: tracker.definition.isPrimary.nilIfFalse,
-      elsewhere: (tracker.result == .elsewhere).nilIfFalse,
-      lacksQuorum: (tracker.result == .noQuorum).nilIfFalse,
-      duration: statistics?.duration,
-      output: statistics?.output,
-      streak: statistics?.streak,
-      checks: statistics?.checks,
-      timeouts: statistics?.timeouts)
+    var tracker = tracker
+    tracker.weight = weights.count == 1 ? weights.first : nil
+    return tracker
   }
 
   // MARK: Virtual routers
 
   /// One status for each virtual router and address family.
-  private func virtualRouters(of local: LocalState) -> [VirtualRouterStatus] {
+  private func virtualRouters(of local: LocalState, in configuration: ClusterConfiguration) -> [VirtualRouterStatus] {
     var trackerNames: [String: [String]] = [:]
     for entry in configuration.virtualRouters {
       trackerNames[entry.name.rawValue] = entry.trackers.map(\.tracker.rawValue)
@@ -153,9 +141,9 @@ extension StatusSnapshot {
       announcementsSent: traffic.announcements,
       addressesLost: router.addressFailures.losses,
       conflicts: router.splitBrain.count,
-      problem: role.fault?.text,
-      impact: role.fault?.impact,
-      isPinned: role.isPinned.nilIfFalse,
+      problem: role.fault,
+      impact: role.fault == nil ? nil : role.impact,
+      isPinned: role.isPinned,
       isCutOff: router.blocker?.isCutOff,
       oneWayLinks: router.oneWayLinks(among: node.members, at: now).map { OneWayLinkStatus($0) },
       settings: configuration.settings.lines,
@@ -231,7 +219,7 @@ extension StatusSnapshot {
       key: diagnosis.key(of: peer).map { Int($0) },
       mismatches: diagnosis.problems(ofPeer: peer.address),
       fingerprint: member?.fingerprint,
-      hasKeyMismatch: state?.hasKeyMismatch.nilIfFalse,
+      hasKeyMismatch: state?.hasKeyMismatch == true,
       carriers: member?.transports(at: now).map(\.rawValue))
   }
 

@@ -14,15 +14,17 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
   @Seconds public var since: Duration
   /// The last result in one line: `pid 812`, `exit status 1`, `no answer within 500 ms`.
   public var detail: String
+  /// Which of the check's keys may be wrong; nil if the result does not suggest that.
+  public var advice: String?
 
   /// Whether there is no result yet. Then `up` is only an assumption.
   public var pending: Bool = false
   /// Whether the check passes only on a database's primary.
-  public var primary: Bool?
+  @OmittedIfFalse public var primary: Bool = false
   /// Set if the tracker is down only because the Swarm runs its service on other nodes.
-  public var elsewhere: Bool?
+  @OmittedIfFalse public var elsewhere: Bool = false
   /// Set if the tracker is down only because the Swarm has no quorum.
-  public var lacksQuorum: Bool?
+  @OmittedIfFalse public var lacksQuorum: Bool = false
   /// How long the last check took.
   @OptionalSeconds public var duration: Duration? = nil
   /// The beginning of the last check's output.
@@ -35,7 +37,7 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
   public var timeouts: Int?
 
   enum CodingKeys: String, CodingKey {
-    case name, kind, up, primary, elsewhere, weight, detail, pending, output, streak, checks, timeouts
+    case name, kind, up, primary, elsewhere, weight, detail, advice, pending, output, streak, checks, timeouts
     case since = "since_seconds"
     case lacksQuorum = "lacks_quorum"
     case duration = "duration_seconds"
@@ -74,7 +76,7 @@ public struct PeerStatus: Codable, Sendable, Hashable {
   /// The fingerprint of the cluster key with which the peer encrypts; nil until a message has arrived from it.
   public var fingerprint: String?
   /// Set if this node or the peer lacks the cluster key with which the other one encrypts.
-  public var hasKeyMismatch: Bool?
+  @OmittedIfFalse public var hasKeyMismatch: Bool = false
   /// The transports over which the peer's messages currently arrive: `udp`, `ethernet`, both, or none.
   public var carriers: [String]?
 
@@ -112,6 +114,11 @@ public struct UnknownSenderStatus: Codable, Sendable, Hashable {
 }
 
 extension TrackerStatus {
+  /// A tracker that has no result yet.
+  public init(pending name: String, kind: String, since: Duration) {
+    self.init(name: name, kind: kind, up: false, weight: nil, since: since, detail: "not checked yet", pending: true)
+  }
+
   /// Whether the tracker is down, and an admin should do something about that.
-  public var isFailing: Bool { !up && !pending && primary != true && elsewhere != true }
+  public var isFailing: Bool { !up && !pending && !primary && !elsewhere }
 }

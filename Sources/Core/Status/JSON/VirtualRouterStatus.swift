@@ -64,7 +64,7 @@ public struct VirtualRouterStatus: Codable, Sendable, Hashable {
   /// What `problem` means for clients; nil if there is no problem.
   public var impact: Impact?
   /// Set while `vipctl move` keeps the addresses on this node.
-  public var isPinned: Bool?
+  @OmittedIfFalse public var isPinned: Bool = false
   /// Whether this host has no network for the virtual router.
   public var isCutOff: Bool?
   /// One-way links that this node has detected.

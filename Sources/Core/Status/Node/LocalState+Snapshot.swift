@@ -12,30 +12,27 @@ import VRRP
 extension StatusSnapshot {
   public var localState: LocalState {
     let peers = peerStates
-    let inFile = configuration.nodes.map(\.name.rawValue)
     let related = [name] + peers.map(\.name)
     // A node that was removed from the configuration reports only on itself.
-    let nodeNames = inFile.contains(name) ? inFile.filter(related.contains) : [name]
-    var verifyOptions: [VRID: ClusterConfiguration.VerifyOptions] = [:]
-    for router in configuration.virtualRouters { verifyOptions[router.vrid] = router.verify }
-    let elections = routers.map { election(of: $0, verify: verifyOptions[$0.vrid]) }
+    let shownNodes = nodeNames.contains(name) ? nodeNames.filter(related.contains) : [name]
     return LocalState(
-      name: name, report: report, uptime: daemon.uptime, file: daemon.file, nodeNames: nodeNames,
-      elections: elections, peers: peers)
+      name: name, report: report, uptime: uptime, file: file, nodeNames: shownNodes,
+      elections: routers.map(election(of:)), peers: peers, lacksKey: node.members.keys == nil && !peers.isEmpty)
   }
 
   // MARK: Elections
 
-  private func election(of router: RouterController, verify: ClusterConfiguration.VerifyOptions?) -> ElectionState {
+  private func election(of router: RouterController) -> ElectionState {
     let configuration = router.configuration
+    let verification = verifyLogs[configuration.name]?.verification
     return ElectionState(
       name: configuration.name,
       vrid: configuration.vrid,
       addresses: configuration.addresses.map(\.ip),
       interval: configuration.interval.duration,
       followsPrimary: configuration.trackers.contains(where: \.isPrimary),
-      failsOver: verify?.failsOver == true,
-      verifiedPort: verify?.check.port,
+      failsOver: verification?.candidates.isEmpty == false,
+      verifiedPort: verification?.check.port,
       since: now - router.roleHistory.since,
       holders: router.holders(at: now),
       successor: router.nextHolder(at: now),

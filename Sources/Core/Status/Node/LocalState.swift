@@ -6,14 +6,16 @@ import VRRP
 /// and liveness come from here, because hellos are fresher than reports.
 public struct LocalState: Sendable {
   /// This node's name in the cluster file.
-  public var name: String
-  public var report: NodeReport
+  var name: String
+  var report: NodeReport
   var uptime: Duration
   var file: ConfigurationStatus
   /// This node and its peers, in the cluster file's order.
-  public var nodeNames: [String]
+  var nodeNames: [String]
   var elections: [ElectionState]
-  public var peers: [PeerState]
+  var peers: [PeerState]
+  /// Whether this node is a plain VRRP router. It then knows the other nodes only by the holder's advertisements.
+  var lacksKey: Bool = false
 
   /// For how long this node's roles and cluster file have been the same.
   var unchanged: Duration { elections.map(\.since).reduce(file.loaded, min) }
@@ -62,7 +64,7 @@ struct MemberRole: Sendable {
 }
 
 /// What this node currently receives from one peer.
-public struct PeerState: Sendable {
+struct PeerState: Sendable {
   enum Contact: Sendable {
     case hellos
     /// The peer's kernel replies to probes, but no hellos arrive.
@@ -72,7 +74,7 @@ public struct PeerState: Sendable {
     case unknown
   }
 
-  public var name: String
+  var name: String
   var address: IPAddress
   var contact = Contact.unknown
   /// Whether this node or the peer lacks the cluster key with which the other one encrypts.
@@ -80,29 +82,20 @@ public struct PeerState: Sendable {
   /// Time since the peer's last advertisement; nil if there was none.
   var lastAdvertisement: Duration?
   /// The peer's latest report; nil until one has arrived.
-  public var report: EncodedReport?
+  var report: EncodedReport?
   /// Whether ``report`` is missing, but not overdue yet.
   var isReportAwaited = false
   var isInCrashLoop = false
 
   /// A member's report, as the channel between nodes has received it.
-  public struct EncodedReport: Sendable, Hashable {
+  struct EncodedReport: Sendable, Hashable {
     /// The bytes for ``ReportMessage/init(decoding:)``.
-    public var encoded: [UInt8]
+    var encoded: [UInt8]
     /// The digest of `encoded`.
-    public var digest: UInt64
+    var digest: UInt64
     /// Time since the peer's last hello.
-    public var age: Duration
+    var age: Duration
     /// By how many seconds the peer's clock is ahead of this host's.
-    public var clockOffset: Int
-  }
-}
-
-extension LocalState {
-  /// A healthy node without virtual routers and without peers.
-  public static func alone(named name: String) -> LocalState {
-    LocalState(
-      name: name, report: NodeReport(version: "", digest: "", health: NodeHealth(isHealthy: true)), uptime: .zero,
-      file: ConfigurationStatus(file: "", digest: "", loaded: .zero), nodeNames: [name], elections: [], peers: [])
+    var clockOffset: Int
   }
 }

@@ -1,6 +1,5 @@
 // The one place that builds this node's report.
 
-import Configuration
 import Failover
 import NetworkTypes
 import ProblemTypes
@@ -10,12 +9,10 @@ import VRRP
 
 extension StatusSnapshot {
   public var report: NodeReport {
-    let trackers = helpers.trackers.map { tracker in
-      NodeReport.Tracker(name: tracker.name, failure: tracker.result == .up ? nil : tracker.detail)
-    }
+    let trackers = trackers.map { NodeReport.Tracker(name: $0.name, up: $0.up, detail: $0.up ? nil : $0.detail) }
     return NodeReport(
-      version: daemon.version, digest: daemon.file.digest, health: health, isDrained: node.conditions.drain != nil,
-      isStopped: daemon.isStopped, roles: routers.map(role(in:)), trackers: trackers)
+      version: version, digest: file.digest, health: health, isDrained: node.conditions.drain != nil,
+      isStopped: isStopped, roles: routers.map(role(in:)), trackers: trackers)
   }
 
   // MARK: The node
@@ -23,18 +20,18 @@ extension StatusSnapshot {
   /// A node is healthy if it participates in all its virtual routers, and has no problems of its own.
   private var health: NodeHealth {
     var faults = [drainProblem].compactMap(\.self) + diagnosis.problems
-    faults += helpers.trackers.filter(\.needsRepair).map(problem(of:))
-    faults += helpers.hooks.compactMap { $0.problem(wallClock: wallClock) }
-    faults += daemon.faults
+    faults += trackers.filter(\.isFailing).map(problem(of:))
+    faults += hooks.compactMap { $0.problem(wallClock: wallClock) }
+    faults += self.faults
     faults += routers.compactMap(demotionProblem(in:))
-    var warnings = daemon.file.rejected == nil ? [] : [Problem.rejectedReload]
-    warnings += helpers.hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems + daemon.warnings
+    var warnings = file.rejected == nil ? [] : [Problem.rejectedReload]
+    warnings += hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems + self.warnings
     warnings += diagnosis.placementWarnings
-    let checksPass = helpers.trackers.allSatisfy { $0.result == .up || $0.showsReplica }
+    let checksPass = trackers.allSatisfy { $0.up || $0.showsReplica }
     return NodeHealth(isHealthy: faults.isEmpty && checksPass, problems: faults + warnings)
   }
 
-  private func problem(of tracker: TrackerState) -> Problem {
+  private func problem(of tracker: TrackerStatus) -> Problem {
     let grace = diagnosis.isIgnored(tracker: tracker.name) ? "; that is \(MessageFormatter.graceExplanation)" : ""
     return Problem(
       .tracker, subject: tracker.name, "\(tracker.name) fails: \(tracker.detail)\(grace)", advice: tracker.advice)
@@ -70,18 +67,22 @@ extension StatusSnapshot {
     let participation = router.participation
     let began = wallClock - (now - router.roleHistory.since)
     let followed = router.advertisingHolder(at: now).flatMap { router.node(at: $0.address) }
+    let fault = fault(in: router)
+    let reachability = verifyLogs[configuration.name]?.reachability(at: now)
     return NodeReport.Role(
       name: configuration.name,
       state: router.role,
       effectivePriority: Int(router.isActive ? participation.fitness.priority : participation.priority.rawValue),
       began: UInt32(exactly: began.components.seconds),
       activeNode: router.isActive ? name : followed,
-      fault: fault(in: router),
+      fault: fault?.text,
+      impact: fault?.impact ?? .harmless,
       isPinned: participation.isPinned,
+      isDemoted: participation.demotion != nil,
       addresses: configuration.addresses.map(\.ip).filter { !$0.isLinkLocal },
       isInstalled: configuration.addresses.allSatisfy { diagnosis.condition(of: $0, router).isInstalled },
       checks: checks(of: router),
-      reachability: helpers.reachability[configuration.name])
+      reachability: router.lacksOwnNetwork ? reachability?.withoutFailure : reachability)
   }
 
   private func checks(of router: RouterController) -> CheckSummary {
@@ -89,37 +90,36 @@ extension StatusSnapshot {
     return router.configuration.trackers.isEmpty ? .absent : .passing
   }
 
-  private func fault(in router: RouterController) -> NodeReport.Fault? {
+  private func fault(in router: RouterController) -> Fault? {
     if let fault = electionFault(in: router) { return fault }
     // A demotion counts as harmless, because it records a past failure. Only `verify` shows whether clients reach the
     // node now.
-    return router.participation.demotion == nil ? nil : .init("it is demoted", .harmless)
+    return router.participation.demotion == nil ? nil : ("it is demoted", .harmless)
   }
 
-  private func electionFault(in router: RouterController) -> NodeReport.Fault? {
+  private func electionFault(in router: RouterController) -> Fault? {
     let failed = failedTrackers(of: router)
     let isFailingHolder = router.isActive && !failed.isEmpty
-    if case .drained? = router.blocker, !isFailingHolder { return .init("it is drained", .harmless) }
+    if case .drained? = router.blocker, !isFailingHolder { return ("it is drained", .harmless) }
     if case .notPrimary(let name)? = router.blocker {
       var text = "it is not the primary"
-      if let tracker = helpers.trackers.first(where: { $0.name == name }) { text += ": \(tracker.detail)" }
-      return .init(text, .outage)
+      if let tracker = trackers.first(where: { $0.name == name }) { text += ": \(tracker.detail)" }
+      return (text, .outage)
     }
     // Look for pending checks separately, because the election treats a holder as healthy until its first check
     // finishes.
-    let isUnchecked = failed.contains { $0.result == .pending }
+    let isUnchecked = failed.contains { $0.pending }
     let mayBeUnhealthy = !router.participation.fitness.isHealthy || isUnchecked
-    guard mayBeUnhealthy, !failed.isEmpty else { return router.blocker.map { .init($0.sentence, .outage) } }
+    guard mayBeUnhealthy, !failed.isEmpty else { return router.blocker.map { ($0.sentence, .outage) } }
 
-    let faults = failed.compactMap(\.fault)
-    let worst = [Impact.outage, .unknown].first(where: faults.map(\.impact).contains) ?? .harmless
-    return .init(faults.map(\.text).joined(separator: ", "), worst)
+    let worst = [Impact.outage, .unknown].first(where: failed.map(\.fault.impact).contains) ?? .harmless
+    return (failed.map(\.fault.text).joined(separator: ", "), worst)
   }
 
   /// The trackers that this virtual router uses and that are not up, including those without a result yet.
-  private func failedTrackers(of router: RouterController) -> [TrackerState] {
+  private func failedTrackers(of router: RouterController) -> [TrackerStatus] {
     let tracked = router.configuration.trackers.map(\.tracker)
-    return helpers.trackers.filter { tracked.contains($0.name) && $0.result != .up }
+    return trackers.filter { tracked.contains($0.name) && !$0.up }
   }
 }
 
@@ -129,20 +129,18 @@ extension Problem {
     .notReloaded, "the last reload was rejected", advice: "`vipctl status` there shows why")
 }
 
-extension TrackerState {
+/// Why a node is not fit to hold a virtual router's addresses, and what that means for clients.
+private typealias Fault = (text: String, impact: Impact)
+
+extension TrackerStatus {
   /// Whether this is the check for a database's primary, and has found that this node is not the primary.
-  fileprivate var showsReplica: Bool { definition.isPrimary && result != .up && result != .pending }
+  fileprivate var showsReplica: Bool { primary && !up && !pending }
 
-  fileprivate var needsRepair: Bool { [.down, .noQuorum].contains(result) && !showsReplica }
-
-  fileprivate var fault: NodeReport.Fault? {
-    switch result {
-    case .up: nil
-    case .pending: .init("\(name) is not checked yet", .unknown)
-    case .down: .init("\(name) fails", .outage)
-    case .elsewhere: .init("\(name) runs on other nodes", .outage)
+  /// What follows from a tracker that is not up.
+  fileprivate var fault: Fault {
+    if pending { return ("\(name) is not checked yet", .unknown) }
+    if elsewhere { return ("\(name) runs on other nodes", .outage) }
     // Containers continue to serve while their Swarm has no quorum.
-    case .noQuorum: .init("\(name) fails", .harmless)
-    }
+    return ("\(name) fails", lacksQuorum ? .harmless : .outage)
   }
 }

@@ -1,25 +1,33 @@
-// A `NodeReport` describes one node, either this node or a peer. The cluster's summary is built from these reports.
+// A `NodeReport` describes one node, either this node or a peer. The cluster's summary is built from these reports, and
+// the status has each one under `nodes[].report`.
 //
-// `NodeReport+Snapshot.swift` builds this node's report. The folders JSON and Wire convert it for other programs.
+// `NodeReport+Snapshot.swift` builds this node's report. The folder Wire converts it for other nodes.
 
 import NetworkTypes
 import ProblemTypes
 import RouterTypes
 
 /// What a node says about itself. It stays the same as long as nothing important changes.
-public struct NodeReport: Sendable, Hashable {
+public struct NodeReport: Codable, Sendable, Hashable {
   public var version: String
   /// The digest of the node's cluster file.
   public var digest: String
   public var health: NodeHealth
-  public var isDrained = false
+  public var isDrained: Bool = false
   /// Whether this is the last report of a vipd that was stopped.
-  public var isStopped = false
+  @OmittedIfFalse public var isStopped: Bool = false
   public var roles: [Role] = []
   public var trackers: [Tracker] = []
 
+  enum CodingKeys: String, CodingKey {
+    case version, digest, health, trackers
+    case isDrained = "drained"
+    case isStopped = "stopped"
+    case roles = "virtual_routers"
+  }
+
   /// The node's role in one virtual router, across all address families.
-  public struct Role: Sendable, Hashable {
+  public struct Role: Codable, Sendable, Hashable {
     /// The virtual router's name.
     public var name: String
     public var state: StateName
@@ -30,10 +38,13 @@ public struct NodeReport: Sendable, Hashable {
     /// The node whose advertisements the reporting node receives, or its own name if it is Active; nil if there is
     /// none.
     public var activeNode: String?
-    /// Why the node is not fit to hold the addresses; nil if it is fit.
-    public var fault: Fault?
+    /// Why the node is not fit to hold the addresses, in a few words: `proxy fails`. Nil if it is fit.
+    public var fault: String?
+    /// What the node's state means for clients while it holds the addresses.
+    public var impact: Impact = .harmless
     /// Whether `vipctl move` keeps the addresses on the node.
-    public var isPinned = false
+    public var isPinned: Bool = false
+    @OmittedIfFalse public var isDemoted: Bool = false
     /// The virtual addresses in the node's configuration, without link-local ones.
     public var addresses: [IPAddress]
     /// Whether the node's kernel has confirmed all of the addresses.
@@ -42,27 +53,28 @@ public struct NodeReport: Sendable, Hashable {
     /// What the node sees of the addresses from outside; nil without `verify`.
     public var reachability: Reachability?
 
-    /// What the node's state means for clients while it holds the addresses.
-    public var impact: Impact { fault?.impact ?? .harmless }
-  }
+    enum CodingKeys: String, CodingKey {
+      case name, state, began, impact, addresses, checks, reachability
+      case effectivePriority = "effective_priority"
+      case activeNode = "active_node"
+      case fault = "problem"
+      case isPinned = "chosen"
+      case isDemoted = "demoted"
+      case isInstalled = "installed"
+    }
 
-  /// Why a node is not fit to hold a virtual router's addresses.
-  public struct Fault: Sendable, Hashable {
-    /// A few words: `proxy fails`.
-    public var text: String
-    public var impact: Impact
-
-    init(_ text: String, _ impact: Impact) {
-      self.text = text
+    mutating func setFault(_ text: String, _ impact: Impact) {
+      fault = text
       self.impact = impact
     }
   }
 
   /// One of the node's health checks.
-  public struct Tracker: Sendable, Hashable {
+  public struct Tracker: Codable, Sendable, Hashable {
     public var name: String
-    /// Why the tracker is down; nil while it is up.
-    public var failure: String?
+    public var up: Bool
+    /// Why the tracker is not up; nil while it is.
+    public var detail: String?
   }
 
   /// Whether both reports have the same configuration and the same roles. This ignores the results of `verify`, and the

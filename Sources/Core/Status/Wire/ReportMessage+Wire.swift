@@ -13,20 +13,26 @@ extension ReportMessage {
   /// ``checked(nodes:virtualRouters:wallClock:)`` yet.
   public init?(decoding bytes: [UInt8]) {
     guard let wire = try? WireStatus(serializedBytes: bytes) else { return nil }
+    let problems = wire.problems.prefix(NodeReport.maxProblems).map(Problem.init)
     report = NodeReport(
       version: wire.version, digest: wire.fileDigest,
-      health: NodeHealth(isHealthy: wire.isHealthy, problems: wire.problems.map(Problem.init)),
-      isDrained: wire.isDrained,
-      isStopped: wire.isStopped, roles: wire.roles.compactMap(NodeReport.Role.init),
+      health: NodeHealth(isHealthy: wire.isHealthy, problems: problems),
+      isDrained: wire.isDrained, isStopped: wire.isStopped,
+      roles: wire.roles.compactMap { NodeReport.Role($0, beside: problems) },
       trackers: wire.trackers.map(NodeReport.Tracker.init))
     moves = wire.moves.map(HistoryEntry.init)
     transitions = wire.transitions.map(ControlEvent.init)
   }
 
-  /// The bytes to send. If the report is too long, history entries are dropped first, and then virtual routers.
+  /// The bytes to send. If the report is too long, its last problems are dropped first, then history entries, and
+  /// then virtual routers.
   public var encoded: [UInt8] {
     var wire = wire
     var bytes = wire.encoded
+    while bytes.count > StatusPart.maxStatusSize, wire.problems.count > NodeReport.minProblems {
+      wire.problems = Array(wire.problems.prefix(max(NodeReport.minProblems, wire.problems.count / 2)))
+      bytes = wire.encoded
+    }
     while bytes.count > StatusPart.maxStatusSize, !wire.roles.isEmpty {
       if wire.transitions.isEmpty, wire.moves.isEmpty { wire.roles = Array(wire.roles.prefix(wire.roles.count / 2)) }
       wire.transitions = wire.transitions.suffix(wire.transitions.count / 2)
@@ -53,7 +59,7 @@ extension ReportMessage {
 }
 
 extension NodeReport.Role {
-  fileprivate init?(_ wire: WireStatus.Role) {
+  fileprivate init?(_ wire: WireStatus.Role, beside problems: [Problem]) {
     guard let state = StateName(rawValue: wire.state) else { return nil }
     self.state = state
     name = wire.virtualRouter
@@ -65,13 +71,19 @@ extension NodeReport.Role {
     isInstalled = wire.isInstalled
     checks = CheckSummary(rawValue: wire.checks) ?? .failing
     reachability = wire.hasReachability ? Reachability(wire.reachability) : nil
-    let impact: Impact =
+    fault = wire.problem.nonEmpty
+    impact =
       switch wire.impact {
       case .harmless: .harmless
       case .outage: .outage
       case .unknown, .UNRECOGNIZED: .unknown
       }
-    fault = wire.problem.nonEmpty.map { NodeReport.Fault($0, impact) }
+    isDemoted = wire.isDemoted
+    guard !wire.hasIsDemoted else { return }
+    // Version 0.11 states these two facts only among its problems.
+    let kinds = problems.filter { $0.virtualRouter == wire.virtualRouter }.map(\.kind)
+    isDemoted = kinds.contains(.demoted)
+    if kinds.contains(.blocked) || kinds.contains(.firewall) { reachability = reachability?.withoutFailure }
   }
 
   fileprivate var wire: WireStatus.Role {
@@ -81,8 +93,9 @@ extension NodeReport.Role {
     wire.priority = UInt32(clamping: effectivePriority)
     wire.began = began ?? 0
     wire.holder = activeNode ?? ""
-    wire.problem = fault?.text ?? ""
+    wire.problem = fault ?? ""
     wire.isPinned = isPinned
+    wire.isDemoted = isDemoted
     wire.addresses = addresses.map(\.description)
     wire.isInstalled = isInstalled
     wire.checks = checks.rawValue
@@ -127,14 +140,14 @@ extension Reachability {
 
 extension NodeReport.Tracker {
   fileprivate init(_ wire: WireStatus.Tracker) {
-    self.init(name: wire.name, failure: wire.isUp ? nil : wire.detail)
+    self.init(name: wire.name, up: wire.isUp, detail: wire.isUp ? nil : wire.detail)
   }
 
   fileprivate var wire: WireStatus.Tracker {
     var wire = WireStatus.Tracker()
     wire.name = name
-    wire.isUp = failure == nil
-    wire.detail = failure ?? ""
+    wire.isUp = up
+    wire.detail = detail ?? ""
     return wire
   }
 }

@@ -71,8 +71,11 @@ extension ReportMessage {
 }
 
 extension NodeReport {
-  /// The maximum number of problems, and of trackers, in a report.
-  private static let maxDetails = 16
+  /// How many of a report's problems reach the other nodes if there is room, and how many always do.
+  static let maxProblems: Int = 256
+  static let minProblems: Int = 16
+  /// A cluster file has no more trackers.
+  private static let maxTrackers: Int = 32
   /// The longest text in a report, in Unicode scalars.
   private static let maxTextLength = 200
 
@@ -87,30 +90,28 @@ extension NodeReport {
     var report = self
     report.version = Self.short(version)
     report.digest = Self.short(digest)
-    var problems = Array(health.problems.prefix(Self.maxDetails))
-    // Always include a failed alert, because the next node takes over sending alerts only if it learns of the failure.
-    if let failedAlert = health.problems.first(where: { $0.kind == .failedAlert }), !problems.contains(failedAlert) {
-      problems[problems.count - 1] = failedAlert
+    report.health.problems = problemsInOrderOfImportance.prefix(Self.maxProblems).map {
+      $0.asReported(limitingTexts: Self.short)
     }
-    report.health.problems = problems.map(Self.shortened)
     for (index, role) in roles.enumerated() {
-      report.roles[index].fault = role.fault.map { Fault(Self.short($0.text), $0.impact) }
+      report.roles[index].fault = role.fault.map(Self.short)
       report.roles[index].reachability?.detail = role.reachability?.detail.map(Self.short)
     }
-    report.trackers = trackers.prefix(Self.maxDetails).map { tracker in
-      Tracker(name: Self.short(tracker.name), failure: tracker.failure.map(Self.short))
+    report.trackers = trackers.prefix(Self.maxTrackers).map { tracker in
+      Tracker(name: Self.short(tracker.name), up: tracker.up, detail: tracker.detail.map(Self.short))
     }
     return report
   }
 
-  /// Truncates a problem's texts and drops its commands, because text from a peer must not end up in an admin's shell.
-  private static func shortened(_ problem: Problem) -> Problem {
-    var shortened = Problem(
-      Problem.Kind(rawValue: short(problem.kind.rawValue)), virtualRouter: problem.virtualRouter.map(short),
-      address: problem.address.map(short), subject: problem.subject.map(short), short(problem.text),
-      advice: problem.fix.advice.map(short))
-    shortened.peer = problem.peer.map(short)
-    return shortened
+  /// A list that may be cut begins with one problem of each kind, so that a fault in many virtual routers hides no other.
+  private var problemsInOrderOfImportance: [Problem] {
+    guard health.problems.count > Self.minProblems else { return health.problems }
+    var firsts: [Problem] = []
+    var others: [Problem] = []
+    for problem in health.problems {
+      if firsts.contains(where: { $0.kind == problem.kind }) { others.append(problem) } else { firsts.append(problem) }
+    }
+    return firsts + others
   }
 
   /// The report without unknown nodes, and without unknown or repeated virtual routers.
@@ -132,5 +133,17 @@ extension NodeReport {
       return role
     }
     return report
+  }
+}
+
+extension Problem {
+  /// The problem without its severity and its commands: the receiver of a report judges, and text from a peer must not
+  /// end up in an admin's shell.
+  func asReported(limitingTexts limit: (String) -> String = \.self) -> Problem {
+    var reported = Problem(
+      Kind(rawValue: limit(kind.rawValue)), virtualRouter: virtualRouter.map(limit), address: address.map(limit),
+      subject: subject.map(limit), limit(text), advice: fix.advice.map(limit))
+    reported.peer = peer.map(limit)
+    return reported
   }
 }

@@ -44,7 +44,7 @@ struct DetailsPage {
 
   private func held(by node: ClusterNodeStatus) -> [String] {
     guard node.isAlive else { return [] }
-    return node.report?.virtualRouters.filter { $0.state == .active }.map(\.name) ?? []
+    return node.report?.roles.filter { $0.state == .active }.map(\.name) ?? []
   }
 
   private func health(of node: ClusterNodeStatus) -> TextTable.Cell {
@@ -154,7 +154,7 @@ struct DetailsPage {
 
   private func state(of tracker: TrackerStatus) -> TextTable.Cell {
     if tracker.pending { return .init("pending", .dim) }
-    if tracker.primary == true { return .init(tracker.up ? "primary" : "replica") }
+    if tracker.primary { return .init(tracker.up ? "primary" : "replica") }
     return tracker.up ? .init("up", .good) : .init("DOWN", .bad)
   }
 

@@ -3,8 +3,8 @@ import RouterTypes
 import Simulator
 import VRRP
 
-/// Checks that demotions end without an admin: some time after the last injected event, no node is demoted whose checks
-/// pass, and to whose port a peer can connect.
+/// Checks that another node's fault never demotes a node, and that demotions end without an admin: some time after the
+/// last injected event, no node is demoted whose checks pass, and to whose port a peer can connect.
 struct DemotionChecker: Checker {
   /// Ten minutes, and a margin for a demotion that begins just after the last repair.
   static let timeLimit = Duration.seconds(630)
@@ -16,10 +16,24 @@ struct DemotionChecker: Checker {
   private var unjudged: Set<Place> = []
   /// The nodes whose port is closed.
   private var closedNodes: Set<String> = []
+  /// The nodes that any event so far may have made unreachable.
+  private var suspects: Set<String> = []
   private var lastIncident = Instant(sinceBoot: .zero)
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
     for event in step.trace { record(event, at: step.time) }
+    return unjustDemotions(in: step, model) + overdueDemotions(model)
+  }
+
+  private mutating func unjustDemotions(in step: Step, _ model: ClusterModel) -> [String] {
+    for case .incident(let incident) in step.trace { suspects.formUnion(incident.victims ?? model.nodes.map(\.name)) }
+    return step.trace.compactMap { event in
+      guard case .noticed(let node, .demoted(let vrid, true)) = event, !suspects.contains(node) else { return nil }
+      return "\(node), VRID \(vrid): demoted, although nothing has happened to it"
+    }
+  }
+
+  private mutating func overdueDemotions(_ model: ClusterModel) -> [String] {
     guard model.time >= lastIncident + Self.timeLimit, model.carriesVRRP else { return [] }
     let repaired = unjudged.filter { isRepaired($0, model) }
     unjudged.subtract(repaired)
@@ -35,9 +49,7 @@ struct DemotionChecker: Checker {
       demoted.insert(Place(node: node, vrid: vrid))
       unjudged.insert(Place(node: node, vrid: vrid))
     case .noticed(let node, .demoted(let vrid, false)): demoted.remove(Place(node: node, vrid: vrid))
-    // A boot or a resume ends all demotions of a node.
-    case .incident(.crash(let node)), .noticed(let node, .drained(isForced: nil)):
-      demoted = demoted.filter { $0.node != node }
+    case .incident(.crash(let node)): demoted = demoted.filter { $0.node != node }
     case .incident(.port(let node, isOpen: false)): closedNodes.insert(node)
     case .incident(.port(let node, isOpen: true)): closedNodes.remove(node)
     default: break
@@ -59,5 +71,21 @@ extension NodeModel {
   fileprivate func talks(to other: Self, in vrid: VRID) -> Bool {
     guard isRunning, !isFrozen, hasLink, !hasFirewall, let configuration = configuration(of: vrid) else { return false }
     return configuration.families.flatMap(\.peers).contains { $0.node == other.name }
+  }
+}
+
+extension ExternalEvent {
+  /// The nodes that this event may make unreachable; nil for all.
+  fileprivate var victims: [String]? {
+    switch self {
+    case .start, .stop, .drain, .move, .resume, .tracker, .fail, .heal, .quality, .linkQuality, .linkUp, .thaw, .stall,
+      .delay, .attack, .unknownHost, .newHardwareAddress:
+      []
+    case .crash(let node), .kill(let node), .freeze(let node), .hang(let node, _), .linkDown(let node),
+      .flush(let node), .manual(let node, _), .firewall(let node, _), .port(let node, _), .startPlain(let node):
+      [node]
+    case .reload, .cut, .block, .partition: nil
+    case .on(_, let incident): incident.victims
+    }
   }
 }

@@ -1,38 +1,22 @@
-import HostTools
-import Logging
-import NIOCore
-import NIOPosix
 import NetworkTypes
 import Peers
 import ProblemTypes
-import TestTraits
 import Testing
 import TextOutput
 import VRRP
 
-@testable import Daemon
 @testable import Status
 
 /// Reports from other nodes: each transition is published once, and what a report says is checked.
-@Suite("Reports of other nodes", .usesRealTime)
-final class ClusterWatchTests {
-  private let daemon = FakeDaemon()
-  private let eventLoop = MultiThreadedEventLoopGroup.singleton.any()
-  private let watch: ClusterWatch
-  private var local = LocalState.alone(named: "swarm1")
-
-  init() throws {
-    watch = ClusterWatch(daemon, eventLoop: eventLoop, logger: Logger(label: "watch"))
-    local.peers = try [2, 3].map { number in
-      PeerState(name: "swarm\(number)", address: try #require(IPAddress("10.0.10.3\(number)")))
-    }
-    local.report.roles = [
-      .init(name: "ingress", state: .backup, effectivePriority: 200, addresses: [], isInstalled: false, checks: .absent)
-    ]
-  }
+final class ClusterMonitorTests {
+  private var monitor = ClusterMonitor()
+  private var history = HistoryLog()
+  private var published: [String] = []
+  private var local = swarm1(state: .backup, holder: nil)
 
   private static func transition(_ number: Int) -> ControlEvent {
-    ControlEvent(kind: .transition, message: "transition \(number)")
+    let time = wallClock - .seconds(1) + .milliseconds(number)
+    return ControlEvent(time: time.timestamp(), kind: .transition, message: "transition \(number)")
   }
 
   private static func move(_ second: Int, cause: String = "why") -> HistoryEntry {
@@ -49,10 +33,36 @@ final class ClusterWatchTests {
 
   /// - Returns: What this node knows of the peer afterwards.
   @discardableResult
-  private func receive(_ encoded: [UInt8], from peer: Int = 0) async -> NodeReport? {
+  private func receive(_ encoded: [UInt8], from peer: Int = 0) -> NodeReport? {
+    let now = Instant(sinceBoot: .zero)
+    local.peers[peer].contact = .hellos
     local.peers[peer].report = .init(
       encoded: encoded, digest: UInt64(truncatingIfNeeded: encoded.hashValue), age: .zero, clockOffset: 0)
-    return await watch.view(from: local).cluster.reports[local.peers[peer].name]?.report
+    let directives = monitor.update(with: local, history: history, at: now, wallClock: wallClock)
+    for case .record(let entry) in directives { #expect(history.add(entry) == true, "only new entries are recorded") }
+    for case .publish(let event) in directives { published.append(event.message) }
+    let view = monitor.view(from: local, history: history, at: now, wallClock: wallClock)
+    return view.cluster.reports[local.peers[peer].name]?.report
+  }
+
+  @Test("The problems of many virtual routers are all in the node's own summary, and in its peers'")
+  func manyProblems() throws {
+    let problems = (1...100).map { Problem(.route, virtualRouter: "ingress", "route \($0) fails") }
+    local.report.health.problems = problems + [Problem(.stateDisk, "the disk is full")]
+    let own = clusterView(local, reports: [:]).summary.problems.filter { $0.node == "swarm1" }
+    let received = try #require(receive(ReportMessage(local.report, history: history, wallClock: wallClock).encoded))
+    #expect(own.count == 101 && received.health.problems.count == 101)
+    #expect(received.health.problems.prefix(NodeReport.minProblems).contains { $0.kind == .stateDisk })
+  }
+
+  @Test("A failure that version 0.11 reports while it lacks its own network does not count", arguments: [true, false])
+  func blockedStandby(isBlocked: Bool) throws {
+    var message = ReportMessage(report: local.report)
+    message.report.roles[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
+    message.report.health.problems = [Problem(isBlocked ? .blocked : .route, virtualRouter: "ingress", "no link")]
+    var wire = try WireStatus(serializedBytes: message.encoded)
+    wire.roles[0].clearIsDemoted()
+    #expect(receive(wire.encoded)?.roles[0].reachability?.result == (isBlocked ? .unknown : .unreachable))
   }
 
   @Test("A report of the next version, with an unknown field, says the same")
@@ -60,7 +70,8 @@ final class ClusterWatchTests {
     var message = ReportMessage(report: local.report)
     message.report.health.problems = [Problem("a_new_kind", virtualRouter: "ingress", "it fails", advice: "mend it")]
     message.transitions = [
-      ControlEvent(kind: .transition, message: "up", family: .ipv6, from: .backup, to: .active)
+      ControlEvent(
+        time: wallClock.timestamp(), kind: .transition, message: "up", family: .ipv6, from: .backup, to: .active)
     ]
     message.moves = [Self.move(1)]
     let unknownField: [UInt8] = [15 << 3, 1]
@@ -68,12 +79,12 @@ final class ClusterWatchTests {
   }
 
   @Test("A problem with a sender and no subject crashes nothing")
-  func senderWithoutSubject() async {
+  func senderWithoutSubject() {
     var problem = Problem(.oneWay, "lost")
     problem.peer = "swarm1"
     var message = ReportMessage(report: local.report)
     message.report.health.problems = [problem]
-    #expect(await receive(message.encoded)?.health.problems.map(\.text) == ["lost"])
+    #expect(receive(message.encoded)?.health.problems.map(\.text) == ["lost"])
     #expect([problem].oneForEachCause(addresses: []) == [])
   }
 
@@ -87,30 +98,28 @@ final class ClusterWatchTests {
   }
 
   @Test("Each move is in the history once and in order, whichever nodes report it")
-  func moves() async throws {
+  func moves() throws {
     for (peer, seconds) in [(0, [1, 3]), (1, [1, 2, 3]), (0, [3, 4])] {
       var message = ReportMessage(report: local.report)
       message.moves = seconds.map { Self.move($0) }
-      await receive(message.encoded, from: peer)
+      receive(message.encoded, from: peer)
     }
-    #expect(daemon.history.log.moves == (1...4).map { Self.move($0) })
+    #expect(history.moves == (1...4).map { Self.move($0) })
   }
 
   @Test("A repeated transition is published once, even if other nodes had hundreds in the meantime")
-  func repeatedTransitions() async throws {
+  func repeatedTransitions() throws {
     let old = (1...4).map(Self.transition)
-    await receive(report(old))
-    await receive(report(), from: 1)
-    for part in 0..<4 { await receive(report((100 + part * 50..<150 + part * 50).map(Self.transition)), from: 1) }
-    let next = daemon.events.nextNumber
-    #expect(next == 1200, "200 events of swarm3, and none from before the start")
-    await receive(report(old + [Self.transition(5)]))
-    let published = try #require(daemon.events.events(from: next, limit: 9))
-    #expect(published.map { $0.event.message } == ["swarm2: transition 5"])
+    receive(report(old))
+    receive(report(), from: 1)
+    for part in 0..<4 { receive(report((100 + part * 50..<150 + part * 50).map(Self.transition)), from: 1) }
+    #expect(published.count == 200, "200 events of swarm3, and none from before the start")
+    receive(report(old + [Self.transition(5)]))
+    #expect(published.dropFirst(200) == ["swarm2: transition 5"])
   }
 
   @Test("Of a member's report, only names of this node's file, short texts, and possible times are used")
-  func oddReport() async throws {
+  func oddReport() throws {
     var message = ReportMessage(report: local.report)
     let role = message.report.roles[0]
     message.report.roles += [role, role]
@@ -121,13 +130,13 @@ final class ClusterWatchTests {
     var odd = ["", "soon", "2026-99-01T00:00:00.000Z", "2026-02-31T00:00:00.000Z", "9999-01-01T00:00:00.000Z"].map {
       ControlEvent(time: $0, kind: .transition, message: "odd")
     }
-    odd.append(ControlEvent(kind: .transition, message: "odd", virtualRouter: "unknown"))
+    odd.append(ControlEvent(time: wallClock.timestamp(), kind: .transition, message: "odd", virtualRouter: "unknown"))
     message.transitions = odd + [Self.transition(1)]
-    let known = try #require(await receive(message.encoded))
+    let known = try #require(receive(message.encoded))
     #expect(known.roles.map(\.name) == ["ingress"])
     #expect(known.roles[0].activeNode == nil && known.roles[0].began == nil)
-    #expect(known.health.problems.map(\.text) == Array(repeating: String(repeating: "x", count: 199) + "…", count: 16))
-    let record = daemon.history.log.record
+    #expect(known.health.problems.map(\.text) == Array(repeating: String(repeating: "x", count: 199) + "…", count: 50))
+    let record = history.record
     #expect(record.others.map(\.message) == ["transition 1"])
   }
 }

@@ -1,0 +1,97 @@
+// Each node sends the other nodes a report: a summary of its roles, problems, and recent history. The election never
+// reads one. Everything that follows from them is decided here, so that the daemon and the simulator run the same code.
+
+import Failover
+import NetworkTypes
+import TextOutput
+import VRRP
+
+/// Watches the whole cluster from one node. That node's state and the time go in, and directives come out.
+public struct ClusterMonitor: Sendable {
+  /// How long the caller waits before the update that an event makes necessary, so that a burst of events costs one.
+  public static let minInterval: Duration = .milliseconds(100)
+  private static let problemInterval: Duration = .seconds(1)
+  private static let quietInterval: Duration = .seconds(30)
+
+  /// One task for the caller.
+  public enum Directive: Sendable, Equatable {
+    /// Give this encoded report to the node, as ``NodeEvent/status(_:)``.
+    case report([UInt8])
+    case record(HistoryEntry)
+    /// Give this to the node, as ``NodeEvent/demotion(_:in:)``.
+    case demotion(Demotion?, in: VRID)
+    /// Survey the standbys' ports once a second in these virtual routers, and in no others.
+    case surveyOutages(Set<VRID>)
+    /// Answered by ``AlertRules/finishDelivery(to:failure:at:)``.
+    case alert(AlertMessage, to: AlertRules.Receiver)
+    case log(Message)
+    case publish(ControlEvent)
+    /// The line for `systemctl status` has changed.
+    case serviceStatus(String)
+  }
+
+  public var alerts: AlertRules = AlertRules()
+  /// When the next update is due unless an event comes first, as the time after the last one.
+  public private(set) var interval: Duration = .zero
+  private var reports: ReceivedReports = ReceivedReports()
+  private var demotions: DemotionPolicy = DemotionPolicy()
+  private var historyWriter: HistoryWriter = HistoryWriter()
+  private var changeLog: ChangeLog = ChangeLog()
+
+  public init() {}
+
+  /// Reads the reports that have arrived, and returns all that follows from the cluster's present state.
+  ///
+  /// - Parameter history: the history, with all entries that this monitor has asked to record.
+  public mutating func update(with snapshot: StatusSnapshot, history: HistoryLog) -> [Directive] {
+    update(with: snapshot.localState, history: history, at: snapshot.now, wallClock: snapshot.wallClock)
+  }
+
+  /// The cluster and its history as the next update will find them. This changes nothing.
+  public func view(from snapshot: StatusSnapshot, history: HistoryLog) -> (view: ClusterView, history: HistoryLog) {
+    let local = snapshot.localState
+    var copy = self
+    var history = history
+    _ = copy.reports.read(from: local, into: &history, at: snapshot.now, wallClock: snapshot.wallClock)
+    return (copy.view(from: local, history: history, at: snapshot.now, wallClock: snapshot.wallClock), history)
+  }
+
+  mutating func update(with local: LocalState, history: HistoryLog, at now: Instant, wallClock: Duration) -> [Directive]
+  {
+    var history = history
+    var directives = reports.read(from: local, into: &history, at: now, wallClock: wallClock)
+    let view = view(from: local, history: history, at: now, wallClock: wallClock)
+    for entry in historyWriter.newEntries(in: view, at: now, wallClock: wallClock) where history.add(entry) {
+      directives.append(.record(entry))
+    }
+    directives.append(.report(ReportMessage(local.report, history: history, wallClock: wallClock).encoded))
+    directives += changeLog.changes(in: view, at: now, wallClock: wallClock)
+    directives += demotions.evaluate(view.policyEvidence, at: now).map { directive(for: $0, in: view) }
+    directives += alerts.dueAlerts(in: view, at: now)
+    interval = interval(after: view.summary)
+    return directives
+  }
+
+  func view(from local: LocalState, history: HistoryLog, at now: Instant, wallClock: Duration) -> ClusterView {
+    ClusterView(
+      local, reports: reports.known(to: local, at: now), history: history.moves,
+      earlierTenures: history.earlierTenures(localNode: local.name), closedPorts: demotions.closedPorts.confirmed,
+      wallClock: wallClock)
+  }
+
+  private func directive(for action: DemotionPolicy.Action, in view: ClusterView) -> Directive {
+    switch action {
+    case .surveyOutages(let vrids): .surveyOutages(vrids)
+    case .demote(let vrid): .demotion(Demotion(cause: view.causeOfDemotion(in: vrid)), in: vrid)
+    case .restore(let vrid): .demotion(nil, in: vrid)
+    }
+  }
+
+  private func interval(after summary: ClusterSummary) -> Duration {
+    if demotions.isConfirming { return Self.minInterval }
+    let isSettling = summary.addresses.contains(where: \.hasJustMoved)
+    let isCounting = alerts.isCounting || demotions.closedPorts.isCounting
+    let isQuiet = !isSettling && !isCounting && summary.level == .ok
+    return isQuiet ? Self.quietInterval : Self.problemInterval
+  }
+}

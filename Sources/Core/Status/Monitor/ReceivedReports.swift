@@ -1,0 +1,70 @@
+import NetworkTypes
+import TextOutput
+
+/// The last report of each other node, decoded and checked.
+struct ReceivedReports: Sendable {
+  /// Smaller differences between the nodes' clocks are not shown, in seconds.
+  private static let clockTolerance: Int = 10
+
+  private var entries: [String: Entry] = [:]
+
+  private struct Entry {
+    /// The hash of the encoded report.
+    var digest: UInt64
+    /// The digest of this node's cluster file when the report was read. Reading drops the nodes and virtual routers that
+    /// this file does not name, so the report is read again with another one.
+    var fileDigest: String
+    var report: NodeReport
+    /// When the node's roles or its cluster file last changed.
+    var lastChange: Instant
+  }
+
+  /// Reads the reports that have changed, and adds their moves and transitions to the history.
+  mutating func read(from local: LocalState, into history: inout HistoryLog, at now: Instant, wallClock: Duration)
+    -> [ClusterMonitor.Directive]
+  {
+    let nodes = Set(local.peers.map(\.name) + [local.name])
+    entries = entries.filter { nodes.contains($0.key) }
+    var directives: [ClusterMonitor.Directive] = []
+    for peer in local.peers {
+      guard let sent = peer.report else { continue }
+      let old = entries[peer.name]
+      if let old, old.digest == sent.digest, old.fileDigest == local.report.digest { continue }
+      guard let whole = ReportMessage(decoding: sent.encoded) else { continue }
+      let message = whole.checked(
+        nodes: nodes, virtualRouters: Set(local.report.roles.map(\.name)), wallClock: wallClock)
+
+      for var event in message.transitions {
+        event.node = peer.name
+        guard history.add(HistoryEntry(event)) else { continue }
+        directives.append(.record(HistoryEntry(event)))
+        // The transitions in the first report after a start are old.
+        if old != nil { directives.append(.publish(announcement(of: event, by: peer.name, wallClock: wallClock))) }
+      }
+      for entry in message.moves where history.add(entry) { directives.append(.record(entry)) }
+
+      var entry = Entry(digest: sent.digest, fileDigest: local.report.digest, report: message.report, lastChange: now)
+      if let old, old.report.hasSameState(as: message.report) { entry.lastChange = old.lastChange }
+      entries[peer.name] = entry
+    }
+    return directives
+  }
+
+  /// The reports with their ages, by node name.
+  func known(to local: LocalState, at now: Instant) -> [String: ClusterView.KnownReport] {
+    var reports: [String: ClusterView.KnownReport] = [:]
+    for peer in local.peers {
+      guard let entry = entries[peer.name], let sent = peer.report else { continue }
+      reports[peer.name] = ClusterView.KnownReport(
+        report: entry.report, age: sent.age, unchanged: now - entry.lastChange,
+        clockError: abs(sent.clockOffset) > Self.clockTolerance ? sent.clockOffset : nil)
+    }
+    return reports
+  }
+
+  private func announcement(of transition: ControlEvent, by node: String, wallClock: Duration) -> ControlEvent {
+    ControlEvent(
+      time: wallClock.timestamp(), kind: .peer, message: "\(node): \(transition.message)",
+      virtualRouter: transition.virtualRouter, node: node)
+  }
+}

@@ -1,0 +1,31 @@
+import Configuration
+import NetworkTypes
+
+/// One node's latest results of `verify` for one virtual router: its attempts on the virtual addresses, and its surveys
+/// of the other nodes' own addresses.
+public struct VerifyLog: Sendable {
+  public let verification: ClusterConfiguration.Verification
+  public var attempts: AttemptLog
+  /// The survey that this node makes as the holder, while a standby cannot connect.
+  public var outageSurvey: (result: OutageSurvey, time: Instant)?
+  public var portSurvey: (result: PortSurvey, time: Instant)?
+
+  /// - Parameter previous: the log before a reload. Its attempts still count if only the nodes or `failover` have changed.
+  public init(_ verification: ClusterConfiguration.Verification, wasReachedBeforeStart: Bool, previous: VerifyLog?) {
+    self.verification = verification
+    attempts = AttemptLog(wasReachedBeforeStart: wasReachedBeforeStart)
+    guard let previous, previous.verification.check == verification.check else { return }
+    if previous.verification.addresses == verification.addresses { attempts = previous.attempts }
+  }
+
+  /// The results that are still valid.
+  public func reachability(at now: Instant) -> Reachability {
+    var reachability = attempts.reachability(at: now)
+    // If this node has a result of its own, it is a standby again, and only that result's outage survey counts.
+    if let last = outageSurvey, now - last.time < AttemptLog.maxAge, reachability.result == .unknown {
+      reachability.outageSurvey = last.result
+    }
+    if let last = portSurvey, now - last.time < PortSurvey.maxAge { reachability.portSurvey = last.result }
+    return reachability
+  }
+}

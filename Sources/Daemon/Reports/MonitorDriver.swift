@@ -1,0 +1,87 @@
+import Failover
+import HostTools
+import Logging
+import NetworkTypes
+import Status
+
+/// Updates the `ClusterMonitor` when that is due, and performs its directives. Use it only on the VRRP thread, which
+/// keeps the timer and copies its state. The status thread does the rest.
+final class MonitorDriver {
+  /// When ``timerFired(at:inputs:)`` is due; nil before the start, and during an update.
+  private(set) var deadline: Instant?
+  private let monitor: SharedMonitor
+  private let context: NodeContext
+  private let history: History
+  private let verifications: Verifications
+  private let alerts: Alerts
+  /// The ID of the subscription to this node's events.
+  private var listener: UInt64 = 0
+  /// Whether there was an event since the last update began.
+  private var hasNews: Bool = false
+  private var isStopped: Bool = false
+
+  init(_ monitor: SharedMonitor, _ context: NodeContext, history: History, verifications: Verifications, alerts: Alerts)
+  {
+    self.monitor = monitor
+    self.context = context
+    self.history = history
+    self.verifications = verifications
+    self.alerts = alerts
+  }
+
+  func start() {
+    let wake = context.driver.callback { (_: Void) in
+      self.hasNews = true
+      self.deadline = self.deadline.map { min($0, .now() + ClusterMonitor.minInterval) }
+    }
+    listener = context.reporter.events.listen { wake(()) }
+    deadline = .now()
+  }
+
+  /// Ends the updates, so that the report that vipd was stopped stays the last one.
+  func stop() {
+    isStopped = true
+    deadline = nil
+    context.reporter.events.removeListener(listener)
+  }
+
+  func timerFired(at now: Instant, inputs: () -> StatusInputs) {
+    guard deadline.takeIfDue(at: now) else { return }
+    hasNews = false
+    context.reporter.events.rearm(listener)
+    let finish = context.driver.callback { self.finishUpdate($0) }
+    monitor.change { [inputs = inputs(), history, events = context.reporter.events, logger = context.reporter.logger] in
+      let directives = $0.update(with: inputs.snapshot, history: history.log)
+      for directive in directives {
+        switch directive {
+        case .record(let entry): history.add(entry)
+        case .log(let message): logger.log(message)
+        case .publish(let event): events.publish(event)
+        case .serviceStatus(let line): ServiceManager.notify("STATUS=\(line)")
+        case .report, .demotion, .surveyOutages, .alert: break
+        }
+      }
+      return directives
+    } then: {
+      finish($0)
+    }
+  }
+
+  /// Performs the directives that need the VRRP thread.
+  private func finishUpdate(_ directives: [ClusterMonitor.Directive]) {
+    guard !isStopped else { return }
+    deadline = .now() + (hasNews ? ClusterMonitor.minInterval : monitor.latest.interval)
+    for directive in directives {
+      switch directive {
+      case .report(let encoded): context.driver.submit(.status(encoded))
+      case .alert(let message, let receiver): alerts.deliver(message, to: receiver)
+      case .demotion(let demotion, let vrid):
+        if !context.isStopping { context.driver.submit(.demotion(demotion, in: vrid)) }
+      case .surveyOutages(let vrids):
+        let names = vrids.compactMap { context.driver.node.routers[$0]?.configuration.name }
+        if !context.isStopping { verifications.surveyOutages(only: Set(names), with: context.helper(.checks)) }
+      case .record, .log, .publish, .serviceStatus: break
+      }
+    }
+  }
+}

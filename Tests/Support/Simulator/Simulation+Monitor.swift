@@ -1,0 +1,67 @@
+// Drives each node's `ClusterMonitor` as the daemon does. Reports cost much time, so only clusters with `verify` have one.
+
+import Failover
+import NetworkTypes
+import Status
+import VRRP
+
+/// What one run of vipd keeps for its monitor.
+struct Monitoring: Sendable {
+  var monitor = ClusterMonitor()
+  var startedAt = Instant(sinceBoot: .zero)
+  /// When the next update is due.
+  var deadline: Instant?
+  var verifyLogs: [String: VerifyLog] = [:]
+  var outageSurveys: Set<VRID> = []
+  var liveMembers = 0
+}
+
+extension Simulation {
+  /// The time since 1970.
+  var wallClock: Duration { .seconds(1_800_000_000) + now.sinceBoot }
+
+  /// Schedules an update, after an event that may have changed the status.
+  mutating func wakeMonitor(on node: Int) {
+    if hasMonitors { scheduleMonitor(on: node, at: now + ClusterMonitor.minInterval) }
+  }
+
+  private mutating func scheduleMonitor(on node: Int, at time: Instant) {
+    if let deadline = hosts[node].monitoring.deadline, deadline <= time { return }
+    hosts[node].monitoring.deadline = time
+    queue.add(.monitor(node: node), at: time)
+  }
+
+  mutating func updateMonitor(on node: Int) {
+    guard let vipd = hosts[node].vipd, hosts[node].monitoring.deadline.takeIfDue(at: now) else { return }
+    guard now >= hosts[node].stalledUntil else { return scheduleMonitor(on: node, at: hosts[node].stalledUntil) }
+    let snapshot = snapshot(of: vipd, on: node)
+    let history = hosts[node].history
+    let directives = hosts[node].monitoring.monitor.update(with: snapshot, history: history)
+    scheduleMonitor(on: node, at: now + hosts[node].monitoring.monitor.interval)
+    for directive in directives {
+      switch directive {
+      case .report(let encoded): handle(.status(encoded), on: node)
+      case .record(let entry): _ = hosts[node].history.add(entry)
+      case .surveyOutages(let vrids): hosts[node].monitoring.outageSurveys = vrids
+      case .demotion(let demotion, let vrid):
+        if !hosts[node].isStopping { handle(.demotion(demotion, in: vrid), on: node) }
+      case .alert, .log, .publish, .serviceStatus: break
+      }
+    }
+  }
+
+  private func snapshot(of vipd: Node, on node: Int) -> StatusSnapshot {
+    let uptime = now - hosts[node].monitoring.startedAt
+    var snapshot = StatusSnapshot(
+      of: vipd, among: hosts.map(\.name), version: "simulated", uptime: uptime,
+      file: ConfigurationStatus("vipd.yaml", digest: "", loaded: uptime, rejected: nil), at: now, wallClock: wallClock)
+    snapshot.verifyLogs = hosts[node].monitoring.verifyLogs
+    snapshot.trackers = vipd.configurations.trackerNames.map { name in
+      var tracker = TrackerStatus(pending: name, kind: "script", since: .zero)
+      tracker.pending = vipd.conditions.trackers[name] == nil
+      tracker.up = vipd.conditions.trackers[name]?.isUp == true
+      return tracker
+    }
+    return snapshot
+  }
+}
