@@ -31,7 +31,7 @@ extension SavedState {
   /// message "cannot read …".
   static func read(_ bytes: ArraySlice<UInt8>) -> (state: SavedState, losses: [String]) {
     guard let parts = try? JSON.decode(Parts.self, from: bytes) else {
-      return (SavedState(), ["the file: any drain has ended"])
+      return (SavedState(), ["the file: any drain, pin, or demotion has ended"])
     }
     return (parts.state, parts.losses)
   }
@@ -43,7 +43,9 @@ extension SavedState {
     init(from decoder: any Decoder) throws {
       let file = try decoder.container(keyedBy: CodingKeys.self)
       if let version = try file.decodeIfPresent(Int.self, forKey: .version), version != state.version {
-        losses = ["version \(version) of its format, which a later vipd has written: any drain has ended"]
+        losses = [
+          "version \(version) of its format, which a later vipd has written: any drain, pin, or demotion has ended"
+        ]
         return
       }
       state.boot = read(.boot, in: file, "the boot ID")

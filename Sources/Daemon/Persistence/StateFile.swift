@@ -27,7 +27,7 @@ final class StateFile: StateStorage {
     do {
       bytes = try file.read()
     } catch {
-      report("\(error); any drain has ended")
+      report("\(error); any drain, pin, or demotion has ended")
     }
     // If vipd was killed while it saved a shorter state, the rest of the old one follows the first line.
     let line = bytes.prefix { $0 != UInt8(ascii: "\n") }

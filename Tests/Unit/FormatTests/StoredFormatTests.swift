@@ -67,14 +67,15 @@ struct StoredFormatTests {
     let (state, losses) = read(#"{"drain":"soon","members":{"isComplete":true,"chosen":7}}"#)
     #expect(losses == ["a drain, which has now ended", "a `vipctl move` to this node"])
     #expect(state.members?.isComplete == true)
-    #expect(read(#"{"boot":"ea"#).losses == ["the file: any drain has ended"])
+    #expect(read(#"{"boot":"ea"#).losses == ["the file: any drain, pin, or demotion has ended"])
   }
 
   @Test("A state file of a later format is reported, and not misread")
   func laterState() {
     let (state, losses) = read(#"{"version":2,"drain":{"isForced":true}}"#)
     #expect(state.drain == nil)
-    #expect(losses == ["version 2 of its format, which a later vipd has written: any drain has ended"])
+    #expect(
+      losses == ["version 2 of its format, which a later vipd has written: any drain, pin, or demotion has ended"])
   }
 
   // MARK: history.jsonl

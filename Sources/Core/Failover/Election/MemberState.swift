@@ -91,10 +91,10 @@ public struct MemberState: Sendable {
   var isDeaf: Bool { seemsDeaf && !receivesThisNode }
 
   /// The member as a possible successor. Its failback is disabled while the two configurations differ, unless it is
-  /// pinned. Otherwise the addresses could move several times while a new configuration is rolled out.
+  /// pinned or owns the addresses. Otherwise the addresses could move several times while a new configuration is rolled out.
   var candidate: Candidate {
     var fitness = report.fitness
-    if !agreesOnPriority, !fitness.isPinned { fitness.failback = .never }
+    if !agreesOnPriority, fitness.priority < Priority.pinned.rawValue { fitness.failback = .never }
     return Candidate(address: address, fitness: fitness)
   }
 }

@@ -40,10 +40,14 @@ extension RouterController {
     binding.blocker?.isCutOff == true || binding.placement?.missing.values.contains(where: \.isCutOff) == true
   }
 
-  /// Whether this host lacks a network, an address family, or a way through its own firewall. Its failure to reach
+  /// Whether this host lacks a network or an address family, or has another fault of its own. Its failure to reach
   /// another host then says nothing about that host.
   public var lacksOwnNetwork: Bool {
-    lacksLink || blocker?.isNetworkFault == true || binding.vrrpFailure != nil || binding.familyFailure != nil
+    if lacksLink || binding.vrrpFailure != nil || binding.familyFailure != nil { return true }
+    return switch blocker {
+    case nil, .drained?, .trackerDown?, .unhealthy?, .notPrimary?, .trackerUnchecked?: false
+    case _?: true
+    }
   }
 
   /// Whether the virtual router neither participates nor has a move to finish.

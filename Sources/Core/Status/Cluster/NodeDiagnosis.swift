@@ -54,7 +54,7 @@ struct NodeDiagnosis {
     let shown = report.health.problems.filter { node != ownName || $0 != .rejectedReload }
     return shown.map { reported in
       // Only what travels between the nodes counts, so that all of them come to the same summary.
-      var problem = reported.asReported()
+      var problem = reported.asReported
       problem.node = node
       // If the same check passes on another node, its keys are right.
       if problem.kind == .tracker, passesOnAnyNode(tracker: problem.subject) { problem.fix.advice = nil }

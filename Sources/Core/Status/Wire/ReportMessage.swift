@@ -90,9 +90,7 @@ extension NodeReport {
     var report = self
     report.version = Self.short(version)
     report.digest = Self.short(digest)
-    report.health.problems = problemsInOrderOfImportance.prefix(Self.maxProblems).map {
-      $0.asReported(limitingTexts: Self.short)
-    }
+    report.health.problems = problemsInOrderOfImportance.prefix(Self.maxProblems).map(\.asReported)
     for (index, role) in roles.enumerated() {
       report.roles[index].fault = role.fault.map(Self.short)
       report.roles[index].reachability?.detail = role.reachability?.detail.map(Self.short)
@@ -137,9 +135,10 @@ extension NodeReport {
 }
 
 extension Problem {
-  /// The problem without its severity and its commands: the receiver of a report judges, and text from a peer must not
+  /// The problem in few words, without severity and commands: the receiver of a report judges, and text from a peer must not
   /// end up in an admin's shell.
-  func asReported(limitingTexts limit: (String) -> String = \.self) -> Problem {
+  var asReported: Problem {
+    let limit = NodeReport.short
     var reported = Problem(
       Kind(rawValue: limit(kind.rawValue)), virtualRouter: virtualRouter.map(limit), address: address.map(limit),
       subject: subject.map(limit), limit(text), advice: fix.advice.map(limit))

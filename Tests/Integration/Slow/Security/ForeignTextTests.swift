@@ -9,7 +9,7 @@ import TextOutput
 @Suite("Foreign text", .secondTier, .runsClusters, .printsDaemonLogs)
 struct ForeignTextTests {
   /// `s3cret` marks foreign text. `n3ver` marks the parts of the file that the TCP port must never show.
-  /// A node reports at most 16 problems, and each of these has nearly that many.
+  /// A node sends at most 16 problems to its peers, and each of these has nearly that many.
   private static let file = """
     cluster: marked
     nodes: [{name: n1, address: 10.0.10.31}, {name: n2, address: 10.0.10.32}]
