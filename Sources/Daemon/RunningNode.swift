@@ -314,7 +314,8 @@ extension RunningNode: ControlSource {
   private func dispatch(_ command: ControlCommand, risks: [VRID: HandoverRisks]) async throws(ControlFailure)
     -> ControlConfirmation
   {
-    let drainCommands = DrainCommands(context: context, drains: drains, connections: setup.connections, risks: risks)
+    let drainCommands = DrainCommands(
+      context: context, drains: drains, connections: setup.connections, monitor: monitor, risks: risks)
     switch command {
     case .reload: return try await reload()
     case .compareFiles: return ControlConfirmation(try await reloader.compareFiles())

@@ -19,6 +19,7 @@ extension Problem.Kind {
     .stalledTracker, .failedHook, .failedScript, .failedAlert, .notSent, .misplacedAddress, .route, .connections,
     .connectionTracking, .clusterFile, .notReloaded, .unreadableFile, .restartNeeded, .keepalived, .swarm, .oneWay,
     .silentNetwork, .noIPContact, .isolatedPeer, .peerMismatch, .noKey, .exposedSecret, .stateDisk, .portInUse,
+    .withheldFailback,
   ]
 }
 
@@ -64,11 +65,15 @@ extension Problem.Kind {
     "unready_standby", headline: { "the successor for \($0.addresses) is not ready" },
     why: "if the holder fails now, clients may get no answer", commands: .anywhere([]),
     followsFrom: { problem, other in other.isAboutLostAdvertisements && other.subject == problem.subject })
-  /// With `failover: true`: no node has been able to connect to the port on a healthy standby for a minute.
+  /// With `failover: true`: no node can connect to the port on a standby, or could on a holder that is now alone.
   public static let closedPort: Self = Self(
     "closed_port", headline: { "\($0.subject ?? "the port") is closed on \($0.nodes)" },
-    why: "the election ignores this, so the address may still move there",
-    commands: .anywhere(["ss --listening --tcp --numeric"]))
+    why: "clients may get no answer while that node holds the address",
+    commands: .anywhere(["ss --listening --tcp --numeric"]),
+    followsFrom: { problem, other in
+      let isWorse = other.kind == problem.kind && other.severity == .critical && problem.severity != .critical
+      return isWorse && other.virtualRouter == problem.virtualRouter
+    })
   /// The nodes do not all use the same cluster file.
   public static let differentFiles: Self = Self(
     "different_files", headline: { _ in "the nodes have different configurations" },
@@ -115,6 +120,10 @@ extension Problem.Kind {
     "demoted",
     headline: { "\($0.nodes) \($0.isPlural ? "were unreachable and are" : "was unreachable and is") demoted" },
     why: "it takes over only if no healthy node can", commands: .anywhere(["vipctl history"]))
+  /// The node's demotion has expired, but nothing shows that it was repaired.
+  public static let withheldFailback: Self = Self(
+    "withheld_failback", headline: { "\($0.node) was unreachable, and does not take \($0.addresses) back" },
+    why: "if it is still broken, a failover to it causes an outage", commands: .anywhere(["vipctl history"]))
   /// A health check fails.
   public static let tracker: Self = Self(
     "tracker", headline: { "\($0.named("the health check")) fails on \($0.nodes)" },

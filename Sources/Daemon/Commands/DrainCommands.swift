@@ -18,6 +18,7 @@ struct DrainCommands {
   let drains: DrainStore
   /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
   let connections: ConnectionWorker?
+  let monitor: SharedMonitor
   let risks: [VRID: HandoverRisks]
 
   private var driver: NodeDriver { context.driver }
@@ -52,7 +53,11 @@ struct DrainCommands {
 
   nonisolated(nonsending) func resume() async throws(ControlFailure) -> String {
     let pinned = driver.node.routers.filter(\.participation.isPinned).map(\.configuration)
-    let demoted = driver.node.routers.filter { $0.participation.demotion != nil }.map(\.configuration)
+    let isDrained = drains.current != nil
+    let demoted = driver.node.routers.filter { router in
+      router.participation.lastDemotion?.endsWithResume(ofDrainedNode: isDrained) == true
+    }.map(\.configuration)
+    if !isDrained { monitor.change { $0.overruleClosedPorts() } }
     guard drains.current != nil || !pinned.isEmpty || !demoted.isEmpty else {
       let outcome = "\(context.name) was not drained"
       guard let target = driver.checks.pinnedNode else { return outcome }
@@ -68,6 +73,8 @@ struct DrainCommands {
       context.reporter.announce(.daemon, "\(demoted.names): an admin has ended the demotion")
     }
     let receipt = drains.resume()
+    let closed = driver.node.routers.filter { $0.participation.demotion != nil }.map(\.configuration)
+    if !closed.isEmpty { effects.append("\(closed.names): it stays demoted until another node can connect to it") }
     let outcome = effects.joined(separator: "; ")
     let warning = await saveWarning(receipt)
     guard warning.isEmpty else { throw ControlFailure(outcome + warning) }
@@ -82,7 +89,7 @@ struct DrainCommands {
     }
     try context.requireRunning()
     guard !request.isForced else { return }
-    if let obstacle = driver.checks.drainObstacle {
+    if let obstacle = driver.checks.drainObstacle(given: risks) {
       throw refusal("\(obstacle); \(driver.checks.drainAdvice)")
     }
     if let failure = ControlFailure(driver.checks.drainRefusals(given: risks), prefix: refusalPrefix) { throw failure }

@@ -24,7 +24,7 @@ struct MoveHandler {
     let observer = HandoverObserver(driver: driver)
     let moving = try routers(called: words, for: successor)
     for router in moving {
-      if let obstacle = driver.checks.moveObstacle(router.vrid, to: successor) {
+      if let obstacle = driver.checks.moveObstacle(router.vrid, to: successor, given: risks) {
         throw ControlFailure("\(router.name): \(obstacle)")
       }
     }

@@ -140,9 +140,9 @@ extension Helper {
     case .outageSurvey(let digest):
       let verifier = Verifier(try definitions.verification(digest))
       tasks[id] = Task { await verifier.runOutageSurveys { report(.outageSurvey($0)) } }
-    case .portSurvey(let digest):
+    case .portSurvey(let digest, let liveNodes):
       let verifier = Verifier(try definitions.verification(digest))
-      tasks[id] = Task { await verifier.runPortSurveys { report(.portSurvey($0)) } }
+      tasks[id] = Task { await verifier.runPortSurveys(liveNodes: liveNodes ?? []) { report(.portSurvey($0)) } }
     case .follow(let target):
       let runner = hooks.runner(for: id)
       let router = try definitions.virtualRouter(for: target, known: runner.router)

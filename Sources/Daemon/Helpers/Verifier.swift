@@ -56,14 +56,22 @@ struct Verifier {
     }
   }
 
-  /// Reports a survey every ten seconds, until the task is cancelled.
-  func runPortSurveys(report: (PortSurvey) -> Void) async {
+  /// Reports a survey every ten seconds, until the task is cancelled. In between, only the live nodes that are closed are
+  /// tried again, because an open one may limit the rate of connections.
+  func runPortSurveys(liveNodes: [String], report: (PortSurvey) -> Void) async {
     try? await Task.sleep(for: Self.interval * Double.random(in: 0..<1))
     while !Task.isCancelled {
-      let next = ContinuousClock.now + PortSurvey.interval
-      let result = await surveyPorts()
-      if !Task.isCancelled { report(result) }
-      try? await Task.sleep(until: next)
+      let nextSurvey = ContinuousClock.now + PortSurvey.interval
+      var nextRetry = ContinuousClock.now + Self.interval
+      var survey = await surveyPorts().updated(liveNodes: liveNodes)
+      while !Task.isCancelled {
+        report(survey)
+        guard let closed = survey.liveClosedNodes, nextRetry < nextSurvey else { break }
+        try? await Task.sleep(until: nextRetry)
+        nextRetry = .now + Self.interval
+        survey = survey.updated(with: await surveyPorts(only: closed), liveNodes: liveNodes)
+      }
+      try? await Task.sleep(until: nextSurvey)
     }
   }
 
@@ -111,8 +119,10 @@ struct Verifier {
 
   private func findOpenNodes() async -> OutageSurvey { OutageSurvey(openNodes: await surveyPorts().openNodes) }
 
-  private func surveyPorts() async -> PortSurvey {
-    let targets = candidates.filter { _, addresses in addresses.allSatisfy { obstacle(to: $0) == nil } }
+  private func surveyPorts(only nodes: [String]? = nil) async -> PortSurvey {
+    let targets = candidates.filter { node, addresses in
+      nodes?.contains(node) != false && addresses.allSatisfy { obstacle(to: $0) == nil }
+    }
     let openNodes = await withTaskGroup(of: [String].self) { group in
       for (node, addresses) in targets {
         group.addTask { await acceptsConnections(on: addresses) ? [node] : [] }

@@ -29,8 +29,9 @@ enum Job: Codable, Sendable {
   case verify(digest: String)
   /// Connect to the port of `verify` on the other nodes' own addresses once a second.
   case outageSurvey(digest: String)
-  /// Connect to the port of `verify` on the other nodes' own addresses every ten seconds.
-  case portSurvey(digest: String)
+  /// Connect to the port of `verify` on the other nodes' own addresses every ten seconds, and once a second on those
+  /// of the live nodes where it is closed.
+  case portSurvey(digest: String, liveNodes: [String]?)
   /// Bring the hooks of a virtual router to a role.
   case follow(TargetRole)
   /// Deliver a message to an entry of `alerts`, once. Without a message, the job only keeps the helper running, so that

@@ -51,6 +51,12 @@ final class VerificationResults: Sendable {
     if survey != previous { events.wakeListeners() }
   }
 
+  func recordLiveNodes(_ nodes: [String]) {
+    state.withLock { state in
+      for name in state.byRouter.keys { state.byRouter[name]?.recordLiveNodes(nodes) }
+    }
+  }
+
   func recordLostLink(for name: String) {
     state.withLock { $0.byRouter[name]?.attempts.recordLostLink() }
   }

@@ -8,6 +8,8 @@ final class Verifications {
   private var running: [String: String] = [:]
   /// The virtual routers whose standbys this node, as the holder, connects to.
   private var outageSurveys: Set<String> = []
+  /// The other nodes whose hellos arrive.
+  private var liveNodes: [String] = []
 
   init(reportingTo results: VerificationResults) { self.results = results }
 
@@ -31,12 +33,26 @@ final class Verifications {
       helper.start("verify \(name)", .verify(digest: digest), timeout: AttemptLog.maxAge) { [results] result in
         results.record(result, target: target, for: name)
       }
-      guard !verification.candidates.isEmpty else { continue }
-      helper.start("port survey \(name)", .portSurvey(digest: digest)) { [results] result in
-        if case .portSurvey(let survey) = result { results.record(survey, for: name) }
-      }
+      startPortSurvey(of: name, verification, with: helper)
     }
     running = wanted.mapValues(\.digest)
+  }
+
+  /// Begins the port surveys again, so that each result is newer than the knowledge of which nodes are alive.
+  func surveyPorts(liveNodes: [String], with helper: HelperLink) {
+    self.liveNodes = liveNodes
+    for (name, log) in results.logs { startPortSurvey(of: name, log.verification, with: helper) }
+    results.recordLiveNodes(liveNodes)
+  }
+
+  private func startPortSurvey(
+    of name: String, _ verification: ClusterConfiguration.Verification, with helper: HelperLink
+  ) {
+    guard !verification.candidates.isEmpty else { return }
+    helper.start("port survey \(name)", .portSurvey(digest: verification.digest, liveNodes: liveNodes)) {
+      [results] result in
+      if case .portSurvey(let survey) = result { results.record(survey, for: name) }
+    }
   }
 
   /// Makes this node connect to the standbys of the virtual routers with these names, and of no others.

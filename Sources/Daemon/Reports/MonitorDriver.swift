@@ -58,7 +58,7 @@ final class MonitorDriver {
         case .log(let message): logger.log(message)
         case .publish(let event): events.publish(event)
         case .serviceStatus(let line): ServiceManager.notify("STATUS=\(line)")
-        case .report, .demotion, .surveyOutages, .alert: break
+        case .report, .demotion, .surveyOutages, .surveyPorts, .alert: break
         }
       }
       return directives
@@ -80,6 +80,8 @@ final class MonitorDriver {
       case .surveyOutages(let vrids):
         let names = vrids.compactMap { context.driver.node.routers[$0]?.configuration.name }
         if !context.isStopping { verifications.surveyOutages(only: Set(names), with: context.helper(.checks)) }
+      case .surveyPorts(let liveNodes):
+        if !context.isStopping { verifications.surveyPorts(liveNodes: liveNodes, with: context.helper(.checks)) }
       case .record, .log, .publish, .serviceStatus: break
       }
     }

@@ -20,6 +20,7 @@ final class Reporter {
   private struct TimedStatus: Equatable {
     var hasProblems: Bool
     var liveMembers: Int
+    var membersWithUDP: Int
     var keyMismatches: Int
   }
 
@@ -93,6 +94,7 @@ final class Reporter {
     let timedStatus = TimedStatus(
       hasProblems: hasConnectionProblems || !(diagnosis.problems + diagnosis.foreignProblems).isEmpty,
       liveMembers: node.members.count { $0.isAlive(at: now) },
+      membersWithUDP: node.members.count { $0.transports(at: now).contains(.udp) },
       keyMismatches: node.members.count { $0.hasKeyMismatch(at: now) })
     if timedStatus != lastTimedStatus { statusChanged() }
     lastTimedStatus = timedStatus

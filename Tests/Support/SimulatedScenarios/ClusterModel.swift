@@ -235,7 +235,7 @@ extension ClusterModel {
         $0.lastThaw = now
       }
     case .hang(let name, let isHanging): change(name) { $0.isHanging = isHanging && ($0.isRunning || $0.isStopping) }
-    case .port, .fail: break
+    case .port, .spoofingFilter, .fail: break
     case .firewall(let name, let isUp): change(name) { $0.hasFirewall = isUp }
     case .linkDown(let name): change(name) { $0.hasLink = false }
     case .linkUp(let name): change(name) { $0.hasLink = true }
@@ -289,7 +289,8 @@ extension ClusterModel {
 extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
-    case .start, .startPlain, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .port, .reload,
+    case .start, .startPlain, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .port,
+      .spoofingFilter, .reload,
       .fail:
       false
     case .freeze, .thaw, .stall, .delay, .hang, .firewall, .linkDown, .linkUp, .cut, .block, .partition, .heal,

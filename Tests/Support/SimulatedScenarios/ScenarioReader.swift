@@ -251,6 +251,7 @@ extension Words {
     case "unhang": return [.incident(.hang(try next(), isHanging: false))]
     case "firewall": return [.incident(.firewall(try next(), isUp: try isUp()))]
     case "port": return [.incident(.port(try next(), isOpen: try isUp()))]
+    case "spoofing-filter": return [.incident(.spoofingFilter(try next(), isUp: try isUp()))]
     case "manual": return [.incident(.manual(try next(), isThere: try isUp()))]
     case "tracker":
       let tracker = try next()

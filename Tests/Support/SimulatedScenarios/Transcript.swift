@@ -250,6 +250,7 @@ extension ExternalEvent: CustomStringConvertible {
     case .flush(let node): "flush \(node)"
     case .hang(let node, let isHanging): "\(isHanging ? "hang" : "unhang") \(node)"
     case .port(let node, let isOpen): "port \(node) \(isOpen ? "up" : "down")"
+    case .spoofingFilter(let node, let isUp): "spoofing-filter \(node) \(isUp ? "up" : "down")"
     case .firewall(let node, let isUp): "firewall \(node) \(isUp ? "up" : "down")"
     case .manual(let node, let isThere): "manual \(node) \(isThere ? "up" : "down")"
     case .fail(let check, let node, let runs): "fail \(check) on \(node) runs \(runs)"

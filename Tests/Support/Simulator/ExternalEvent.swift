@@ -52,6 +52,8 @@ public enum ExternalEvent: Sendable, Hashable {
   case firewall(String, isUp: Bool)
   /// The service's port accepts connections from other hosts, or no longer. The host's own checks are not affected.
   case port(String, isOpen: Bool)
+  /// The host's switch port drops its packets from the virtual addresses from now on, or no longer.
+  case spoofingFilter(String, isUp: Bool)
   /// Only hosts in the same group can reach each other. A host that is in no group can reach all others.
   case partition([[String]])
   /// For this time, all frames from and to a host wait in a queue. Nil: those of all hosts, because the switch stands still.

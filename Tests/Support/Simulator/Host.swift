@@ -35,6 +35,7 @@ public struct Host: Sendable {
   var isUDPRefused = false
   /// Whether other hosts can connect to the service's port.
   var isPortOpen = true
+  var hasSpoofingFilter = false
   var monitoring = Monitoring()
   /// The virtual routers in which vipd is demoted, as the trace has it.
   var demotions: Set<VRID> = []

@@ -14,6 +14,9 @@ struct Monitoring: Sendable {
   var verifyLogs: [String: VerifyLog] = [:]
   var outageSurveys: Set<VRID> = []
   var liveMembers = 0
+  /// What the port surveys were told.
+  var liveNodes: [String] = []
+  var nextPortSurvey = Instant(sinceBoot: .zero)
 }
 
 extension Simulation {
@@ -43,6 +46,12 @@ extension Simulation {
       case .report(let encoded): handle(.status(encoded), on: node)
       case .record(let entry): _ = hosts[node].history.add(entry)
       case .surveyOutages(let vrids): hosts[node].monitoring.outageSurveys = vrids
+      case .surveyPorts(let liveNodes):
+        hosts[node].monitoring.liveNodes = liveNodes
+        hosts[node].monitoring.nextPortSurvey = now
+        for name in hosts[node].monitoring.verifyLogs.keys {
+          hosts[node].monitoring.verifyLogs[name]?.recordLiveNodes(liveNodes)
+        }
       case .demotion(let demotion, let vrid):
         if !hosts[node].isStopping { handle(.demotion(demotion, in: vrid), on: node) }
       case .alert, .log, .publish, .serviceStatus: break

@@ -26,6 +26,9 @@ extension Simulation {
         hosts[node].monitoring.verifyLogs[name] = log
         if log.reachability(at: now) != before { wakeMonitor(on: node) }
       }
+      if hosts[node].monitoring.nextPortSurvey <= now {
+        hosts[node].monitoring.nextPortSurvey = now + PortSurvey.interval
+      }
       let liveMembers = vipd.members.count { $0.isAlive(at: now) }
       if exchange(&hosts[node].monitoring.liveMembers, with: liveMembers) != liveMembers { wakeMonitor(on: node) }
     }
@@ -45,7 +48,8 @@ extension Simulation {
     let name = router.configuration.addresses.compactMap(\.interface).first
     let interface = name.map(networks.interface) ?? 1
     let failed = addresses.filter { address in
-      !hosts.indices.contains { hosts[$0].holds(address) && canConnect(from: node, to: $0, on: interface) }
+      let holders = hosts.indices.filter { hosts[$0].holds(address) && !hosts[$0].hasSpoofingFilter }
+      return !holders.contains { canConnect(from: node, to: $0, on: interface) }
     }
     var attempt: ConnectionAttempt = failed.isEmpty ? .answered : .failed("port \(Self.port) times out")
     if addresses.contains(where: hosts[node].holds) { attempt = .impossible("it has the address itself") }
@@ -58,8 +62,13 @@ extension Simulation {
     let survey = surveyPorts(of: log, from: node)
     let surveysOutage = hosts[node].monitoring.outageSurveys.contains(router.vrid)
     log.outageSurvey = surveysOutage ? (OutageSurvey(openNodes: survey.openNodes), now) : nil
-    let nextPortSurvey = log.portSurvey.map { $0.time + PortSurvey.interval } ?? now
-    if nextPortSurvey <= now { log.portSurvey = (survey, now) }
+    let liveNodes = hosts[node].monitoring.liveNodes
+    if log.portSurvey == nil || hosts[node].monitoring.nextPortSurvey <= now {
+      log.portSurvey = (survey.updated(liveNodes: liveNodes), now)
+    } else if let last = log.portSurvey?.result, let closed = last.liveClosedNodes {
+      let retry = PortSurvey(openNodes: closed.filter(survey.openNodes.contains), closedNodes: [])
+      log.portSurvey = (last.updated(with: retry, liveNodes: liveNodes), now)
+    }
   }
 
   private func surveyPorts(of log: VerifyLog, from node: Int) -> PortSurvey {

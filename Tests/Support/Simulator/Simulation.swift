@@ -190,6 +190,7 @@ extension Simulation {
     case .linkUp(let name): setLink(of: networks.number(of: name), on: interface, isUp: true)
     case .firewall(let name, let isUp): hosts[networks.number(of: name)].hasFirewall = isUp
     case .port(let name, let isOpen): hosts[networks.number(of: name)].isPortOpen = isOpen
+    case .spoofingFilter(let name, let isUp): hosts[networks.number(of: name)].hasSpoofingFilter = isUp
     case .flush(let name): flush(networks.number(of: name))
     case .manual(let name, let isThere):
       let node = networks.number(of: name)
@@ -320,6 +321,7 @@ extension Simulation {
       }
       handle(.reconfigure(configurations, trackers: reports.mapValues { TrackerResult(isUp: $0) }), on: node)
     case .drain(let drain):
+      if drain == nil, hosts[node].drain == nil { hosts[node].monitoring.monitor.overruleClosedPorts() }
       hosts[node].drain = drain
       trace.append(.noticed(name, .drained(isForced: drain?.isForced)))
       handle(.drain(drain), on: node)

@@ -34,8 +34,8 @@ struct CommandChecksTests {
     harness.tell(1, event)
     harness.run(for: .seconds(4))
     let checks = try harness.checks(on: 0)
-    #expect(checks.drainObstacle == drainObstacle)
-    #expect(checks.moveObstacle(vrid(12), to: "n2") == moveObstacle)
+    #expect(checks.drainObstacle(given: [:]) == drainObstacle)
+    #expect(checks.moveObstacle(vrid(12), to: "n2", given: [:]) == moveObstacle)
   }
 
   @Test(
@@ -56,8 +56,9 @@ struct CommandChecksTests {
   func repeatedDrain() throws {
     let harness = Self.pair.after(Self.failedCheck, on: 1).after(Self.drain, on: 0)
     #expect(
-      try harness.checks(on: 0).drainObstacle == "ingress: its successor is not healthy (n2 is drained or unhealthy)")
-    #expect(try harness.checks(on: 1).drainObstacle == nil)
+      try harness.checks(on: 0).drainObstacle(given: [:])
+        == "ingress: its successor is not healthy (n2 is drained or unhealthy)")
+    #expect(try harness.checks(on: 1).drainObstacle(given: [:]) == nil)
   }
 
   @Test(
@@ -79,7 +80,7 @@ struct CommandChecksTests {
       harness.tell(host, .interfaces(interfaces))
     }
     harness.run(for: .seconds(2))
-    #expect(try harness.checks(on: 0).moveObstacle(vrid(12), to: "n2") == obstacle)
+    #expect(try harness.checks(on: 0).moveObstacle(vrid(12), to: "n2", given: [:]) == obstacle)
   }
 
   @Test(
@@ -92,7 +93,7 @@ struct CommandChecksTests {
       if isHostUp { harness.tell(0, .frame(claim("10.0.0.2"))) }
       harness.run(for: .seconds(1))
     }
-    let obstacle = try harness.checks(on: 0).drainObstacle
+    let obstacle = try harness.checks(on: 0).drainObstacle(given: [:])
     #expect(obstacle == (isHostUp ? nil : "ingress: no other node can take over (n2 does not answer)"))
 
     harness.tell(0, Self.drain)
@@ -116,7 +117,7 @@ struct CommandChecksTests {
   func move(after event: NodeEvent?, to successor: String, obstacle: String?) {
     var node = TestNode.started([configuration()])
     if let event { _ = node.handle(event, at: at(.zero)) }
-    #expect(CommandChecks(of: node.node, at: at(.zero)).moveObstacle(vrid(12), to: successor) == obstacle)
+    #expect(CommandChecks(of: node.node, at: at(.zero)).moveObstacle(vrid(12), to: successor, given: [:]) == obstacle)
   }
 
   @Test(
@@ -125,7 +126,9 @@ struct CommandChecksTests {
   func highPriority(own: UInt8, peer: UInt8, isRefused: Bool) {
     let node = TestNode.started([configuration(priority: own, healthy: ["low": 50, "high": peer])])
     let refusal = "a node with priority 254 or 255 would take it back (use lower ones in the cluster file)"
-    #expect(CommandChecks(of: node.node, at: at(.zero)).moveObstacle(vrid(12), to: we) == (isRefused ? refusal : nil))
+    #expect(
+      CommandChecks(of: node.node, at: at(.zero)).moveObstacle(vrid(12), to: we, given: [:])
+        == (isRefused ? refusal : nil))
   }
 
   @Test(

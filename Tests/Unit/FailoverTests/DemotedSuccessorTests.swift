@@ -34,7 +34,7 @@ struct DemotedSuccessorTests {
     harness.tell(Self.standby, .tracker("proxy", isUp: isProxyUp))
     harness.run(for: .seconds(2))
     let node = try #require(harness.hosts[Self.holder].node)
-    let obstacle = CommandChecks(of: node, at: harness.now).moveObstacle(vrid(12), to: "n2")
+    let obstacle = CommandChecks(of: node, at: harness.now).moveObstacle(vrid(12), to: "n2", given: [:])
     let expected = isProxyUp ? "n2 is demoted" : "n2 is drained or unhealthy"
     #expect(obstacle == expected)
   }

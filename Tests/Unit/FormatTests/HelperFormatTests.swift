@@ -40,7 +40,7 @@ struct HelperFormatTests {
       case .recheck(let id): "recheck \(id)"
       case .verify(let digest): "verify \(digest)"
       case .outageSurvey(let digest): "outage survey \(digest)"
-      case .portSurvey(let digest): "port survey \(digest)"
+      case .portSurvey(let digest, _): "port survey \(digest)"
       case .follow(let target): "\(target.from) to \(target.role), \(target.priority), \(target.lease?.inWords ?? "-")"
       case .alert(let digest, let message): "alert \(digest) \(message?.holders ?? "-")"
       case .mesh: "mesh"

@@ -126,6 +126,17 @@ struct DemotionRuleTests {
     #expect(changes(in: "xxxxx", of: row.situation) == (row.demotes ? [.demote] : []))
   }
 
+  @Test("Beside a failed check, the rule takes four seconds, and needs an open standby that is no less healthy")
+  func failedCheck() {
+    var situation = Situation()
+    situation.local.report.roles[0].checks = .failing
+    situation.local.elections[0].penalties = ["swarm1": 42, "swarm2": 84, "swarm3": 42]
+    #expect(changes(in: "xxxxxxxx", of: situation).isEmpty)
+    #expect(changes(in: "xxxxxxxxx", of: situation) == [.demote])
+    situation.successor.result?.outageSurvey?.openNodes = []
+    #expect(changes(in: "xxxxxxxxx", of: situation).isEmpty)
+  }
+
   @Test("A demotion ends when a standby has reliably reached this holder for two seconds")
   func end() {
     var situation = Situation()

@@ -74,7 +74,7 @@ struct PortSurveyTests {
     let timeline = [(0, demoted), (599, demoted), (600, demoted), (601, row.situation), (602, demoted)]
     let expirations = timeline.map { second, situation in
       policy.evaluate(situation.view.policyEvidence, at: Instant(sinceBoot: .seconds(second))) == [
-        .restore(demoted.local.elections[0].vrid)
+        .expire(demoted.local.elections[0].vrid)
       ]
     }
     #expect(expirations == [false, false, row.applies, false, false])

@@ -2,7 +2,7 @@ import NetworkTypes
 import RouterTypes
 
 /// Finds the healthy standbys whose port has been closed for a minute, so that the status can warn before an address
-/// moves there. The election does not read this.
+/// moves there. ``ClosedStandbyRule`` is faster, but leaves out nodes without a health check.
 ///
 /// The minute counts only while the standby is healthy. Otherwise a node that returns from a reboot or from maintenance
 /// would raise the warning until the next port survey.

@@ -3,9 +3,10 @@
 // A demotion lowers the priority like a failed check with a small weight, so that the election moves the addresses. It
 // begins when all of these conditions have been true for two seconds:
 //
-// 1. The holder's checks pass, and its hooks have finished. A hook may be what routes the clients to the holder.
+// 1. The holder's hooks have finished. A hook may be what routes the clients to the holder.
 // 2. No standby can connect to the address, although some node has reached it before.
 // 3. Some node can connect to the same port on a standby's own address. Otherwise a move would not help.
+// 4. The holder's checks pass, or that standby is no less healthy. A check may fail on all nodes for days.
 //
 // It ends when a standby has reached the address on the demoted node for two seconds. `DemotionExpiry` ends it
 // without that proof, but only after ten minutes.
@@ -22,11 +23,10 @@ public struct DemotionRule: Sendable {
   /// next attempt, and two timeouts.
   public static let settlingTime = Duration.milliseconds(3300)
   private static let confirmationTime = Duration.seconds(2)
+  /// A failed check may be about to move the addresses by itself, which leaves no demotion behind.
+  private static let confirmationTimeBesideFailedCheck: Duration = .seconds(4)
   /// A standby's report is fresh while none of its hellos is overdue.
   private static let maxReportAge = PeerTiming.helloInterval * 1.5
-  /// The longest gap between two evaluations that does not restart the confirmation. A longer gap means that this node
-  /// has stalled, and the stall alone may explain why it was unreachable.
-  private static let maxEvaluationGap = Duration.seconds(1)
 
   /// What is known about one virtual router that has exactly one holder.
   public struct Evidence: Sendable {
@@ -61,11 +61,14 @@ public struct DemotionRule: Sendable {
     var result: Result
     /// Whether the result is recent, and was measured in the standby's present role.
     var isFresh: Bool
+    /// Whether faults cost the standby more priority than the holder.
+    var isLessHealthy: Bool
 
     /// - Parameters:
     ///   - reportAge: the time since the standby's last hello.
     ///   - roleAge: for how long the standby has been in its role.
-    public init(name: String, result: Result, reportAge: Duration, roleAge: Duration) {
+    public init(name: String, result: Result, reportAge: Duration, roleAge: Duration, isLessHealthy: Bool) {
+      self.isLessHealthy = isLessHealthy
       self.name = name
       self.result = result
       isFresh = DemotionRule.isFresh(reportAge: reportAge) && roleAge >= settlingTime
@@ -88,34 +91,22 @@ public struct DemotionRule: Sendable {
     case followsPrimary, addressOwner, alreadyDemoted, failedCheck, unfinishedHook, neverReached, noOpenStandby
   }
 
-  /// The changes whose conditions are true, but not for long enough yet.
-  private var pending: [VRID: (change: Change, since: Instant)] = [:]
-  private var lastEvaluatedAt: Instant?
+  private var confirmations: Confirmations<Change> = Confirmations()
 
   public init() {}
 
   /// Whether a change is being confirmed. The caller must then evaluate several times a second.
-  public var isConfirming: Bool { !pending.isEmpty }
+  public var isConfirming: Bool { confirmations.isPending }
 
   /// Returns the changes that this node must make now.
   ///
   /// - Parameter held: the evidence for each virtual router with `failover: true` that this node holds.
   public mutating func evaluate(_ held: [VRID: Evidence], at now: Instant) -> [VRID: Change] {
-    var earlier = exchange(&pending, with: [:])
-    if let last = exchange(&lastEvaluatedAt, with: now), now - last > Self.maxEvaluationGap { earlier = [:] }
-
-    var confirmed: [VRID: Change] = [:]
-    for (vrid, evidence) in held {
-      guard case .change(let change) = Self.verdict(on: evidence) else { continue }
-      var since = now
-      if let known = earlier[vrid], known.change == change { since = known.since }
-      if now - since >= Self.confirmationTime {
-        confirmed[vrid] = change
-      } else {
-        pending[vrid] = (change, since)
-      }
+    let proposals = held.compactMapValues { evidence -> (change: Change, time: Duration)? in
+      guard case .change(let change) = Self.verdict(on: evidence) else { return nil }
+      return (change, evidence.hasFailedCheck ? Self.confirmationTimeBesideFailedCheck : Self.confirmationTime)
     }
-    return confirmed
+    return confirmations.confirm(proposals, at: now)
   }
 
   /// Judges the evidence of one moment. The holder acts on the verdict, and every node's status explains it.
@@ -131,7 +122,8 @@ public struct DemotionRule: Sendable {
     if evidence.followsPrimary { return .withheld(.followsPrimary) }
     if evidence.isAddressOwner { return .withheld(.addressOwner) }
     if evidence.isDemoted { return .withheld(.alreadyDemoted) }
-    if evidence.hasFailedCheck { return .withheld(.failedCheck) }
+    let hasEqualStandby = evidence.standbys.contains { evidence.openNodes.contains($0.name) && !$0.isLessHealthy }
+    if evidence.hasFailedCheck, !hasEqualStandby { return .withheld(.failedCheck) }
     if evidence.areHooksUnfinished { return .withheld(.unfinishedHook) }
     guard evidence.wasEverReached else { return .withheld(.neverReached) }
     return evidence.hasOpenStandby ? .change(.demote) : .withheld(.noOpenStandby)
@@ -144,6 +136,11 @@ public struct DemotionRule: Sendable {
 extension DemotionRule.Evidence {
   /// Whether some node can connect to the port on a standby's own address.
   public var hasOpenStandby: Bool { standbys.contains { openNodes.contains($0.name) } }
+
+  /// Whether a standby has just had an answer from the addresses on this holder.
+  public var isReached: Bool {
+    tenure >= DemotionRule.settlingTime && standbys.contains { $0.isFresh && $0.result == .reaches }
+  }
 
   /// Whether the holder should try the standbys' own addresses. With two nodes, no other node can do that.
   public var needsOutageSurvey: Bool { standbys.contains { $0.result == .cannotConnect } }

@@ -24,8 +24,8 @@ public struct Participation: Sendable {
   private(set) var deadline: Instant?
   /// The trackers that have failed during the ``TakeoverGrace``, and do not count yet.
   public private(set) var ignoredTrackers: [String] = []
-  /// Why this node ranks behind the healthy nodes although its checks may pass; nil if it is not demoted.
-  public internal(set) var demotion: Demotion?
+  /// This node's demotion, which may have expired; nil if nothing is left of one.
+  public internal(set) var lastDemotion: Demotion?
   /// Whether an unforced drain is this node's only fault: its checks all pass, and it is not demoted.
   private(set) var isOnlyDrained = false
   /// The priority that results from the trackers alone.
@@ -71,11 +71,17 @@ public struct Participation: Sendable {
   }
 
   public var isPinned: Bool { pin != nil }
+  /// Why this node ranks behind the healthy nodes although its checks may pass; nil if it is not demoted.
+  public var demotion: Demotion? { isRepairUnproven ? nil : lastDemotion }
+  /// Whether a demotion has expired without a sign of a repair. This node then does not fail back.
+  public var isRepairUnproven: Bool { lastDemotion?.kind == .expired }
 
   /// Recomputes ``fitness``, ``priority``, ``blocker``, and ``deadline`` from the current inputs.
   mutating func assess(
     _ configuration: VirtualRouterConfiguration, _ node: NodeConditions, _ situation: Situation, at now: Instant
   ) {
+    // As the holder, the node is tested again.
+    if situation.isHolder, isRepairUnproven { lastDemotion = nil }
     updateProbation(configuration, situation, at: now)
     updateDamping(configuration, node, situation, at: now)
     updatePin(isHolder: situation.isHolder, at: now)
@@ -139,7 +145,7 @@ public struct Participation: Sendable {
     // If this node and the holder are both demoted, ignore `preempt: never`. It could otherwise leave the addresses on
     // the worse of the two.
     let mayPreempt = configuration.preemption != .never || situation.sharesDemotionWithHolder
-    guard mayPreempt, situation.mayFailBack else { return .never }
+    guard mayPreempt, situation.mayFailBack, !isRepairUnproven else { return .never }
     let mustWait = isDamped(at: now) || !node.hasChecked(configuration) || situation.awaitsHolderOnOwnNetwork
     return mustWait ? .later : .atOnce
   }

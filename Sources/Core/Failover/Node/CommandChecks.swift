@@ -67,14 +67,19 @@ public struct CommandChecks {
 
   /// Why this node should not hand over its addresses; nil if each virtual router has a successor that is healthy, or
   /// that runs another VRRP implementation and so does not report its health.
-  public var drainObstacle: String? {
-    let obstacles = node.routers.filter(\.isActive).compactMap { router in
-      drainObstacle(in: router).map { "\(router.configuration.name): \($0)" }
+  public func drainObstacle(given risks: [VRID: HandoverRisks]) -> String? {
+    let obstacles = node.routers.filter(\.isActive).compactMap { router -> String? in
+      if case .member(let address) = successorIfDrained(in: router),
+        isDemotedForClosedPort(router.name(of: address), in: router, given: risks)
+      {
+        return nil
+      }
+      return drainObstacle(in: router).map { "\(router.configuration.name): \($0)" }
     }
     return obstacles.isEmpty ? nil : obstacles.joined(separator: "; ")
   }
 
-  /// What to do about a ``drainObstacle``. It names a forced drain only if every address would then have a holder
+  /// What to do about a ``drainObstacle(given:)``. It names a forced drain only if every address would then have a holder
   /// that is no last resort: a drained node may answer now, and reboot in a moment.
   public var drainAdvice: String {
     let advice = "wait for a ready node (see `vipctl status`)"
@@ -204,7 +209,7 @@ public struct CommandChecks {
   // MARK: move and resume
 
   /// Why a node cannot take over; nil if it can, as far as this node knows.
-  public func moveObstacle(_ vrid: VRID, to successor: String) -> String? {
+  public func moveObstacle(_ vrid: VRID, to successor: String, given risks: [VRID: HandoverRisks]) -> String? {
     guard let router = node.routers[vrid] else { return "there is no such virtual router" }
     let name = router.nodeName
     if router.role == .initialize {
@@ -222,7 +227,7 @@ public struct CommandChecks {
     }
     guard node.members.keys != nil else { return "without the cluster key, this node cannot contact \(successor)" }
     guard !member.hasKeyMismatch(at: now) else { return "\(successor) has a different cluster key" }
-    return weakness(of: member, in: router)
+    return isDemotedForClosedPort(successor, in: router, given: risks) ? nil : weakness(of: member, in: router)
   }
 
   /// Whether a node holds the addresses, as far as this node knows.
@@ -242,6 +247,15 @@ public struct CommandChecks {
   }
 
   // MARK: Members
+
+  /// Whether a closed port is all that is wrong with a demoted member. A ``HandoverRefusal`` then lets the command wait,
+  /// because the port may be about to open.
+  private func isDemotedForClosedPort(_ member: String, in router: RouterController, given risks: [VRID: HandoverRisks])
+    -> Bool
+  {
+    guard case .closedPort = risks[router.vrid]?.standbys[member] else { return false }
+    return router.members[member]?.report.fitness.isOnlyDemoted == true
+  }
 
   /// Why a member would be a poor successor; nil if it is alive and healthy.
   private func weakness(of member: Member, in router: RouterController) -> String? {

@@ -544,7 +544,7 @@ public struct Node: Sendable {
     let pinned = routers.indices.filter { routers[$0].participation.isPinned }
     persistence.remember(pinned: Set(pinned.map { routers[$0].vrid }))
     var demotions: [VRID: Demotion] = [:]
-    for index in routers.indices { demotions[routers[index].vrid] = routers[index].participation.demotion }
+    for index in routers.indices { demotions[routers[index].vrid] = routers[index].participation.lastDemotion }
     persistence.remember(demotions: demotions)
     outbox.addFirst(.connections(.settingsChanged))
   }

@@ -35,7 +35,7 @@ public enum NodeEvent: Sendable {
   case drain(Drain?)
   /// A drain has failed, so the previous drain state is restored. Unlike `vipctl resume`, this changes nothing else.
   case drainFailed(restoring: Drain?)
-  /// ``DemotionRule`` demotes this node in a virtual router. With nil, it or ``DemotionExpiry`` ends the demotion.
+  /// ``DemotionPolicy`` demotes this node in a virtual router, or ends the demotion (nil).
   case demotion(Demotion?, in: VRID)
   /// An admin wants these virtual routers on the node with this name.
   case move(Set<VRID>, to: String)
@@ -70,15 +70,4 @@ public struct Drain: Sendable, Hashable {
     self.isForced = isForced
     self.end = end
   }
-}
-
-/// Records that the standbys could not connect to this node while it held a virtual router. See ``DemotionRule``.
-public struct Demotion: Codable, Sendable, Hashable {
-  /// The explanation for admins, such as `10.0.10.39 was unreachable: port 443 times out from web2 and web3`.
-  public var cause: String
-
-  /// The keys in the state file, which never change.
-  private enum CodingKeys: String, CodingKey { case cause }
-
-  public init(cause: String) { self.cause = cause }
 }

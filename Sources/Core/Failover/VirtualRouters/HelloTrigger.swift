@@ -8,6 +8,7 @@ struct AnnouncedState: Equatable {
   let fitness: Fitness
   let isHolder: Bool
   let isPinned: Bool
+  let isRepairUnproven: Bool
   let lacksFamily: Bool
   let areHooksUnfinished: Bool
   let kernel: HeldAddresses.KernelState
@@ -27,6 +28,7 @@ struct AnnouncedState: Equatable {
     fitness = election.advertisedFitness
     isHolder = election.phase.tenure != nil
     isPinned = health.participation.isPinned
+    isRepairUnproven = health.participation.isRepairUnproven
     lacksFamily = inputs.lacksFamily
     areHooksUnfinished = hooks.areUnfinished
     kernel = addresses.kernel
@@ -51,8 +53,8 @@ struct HelloTrigger: Sendable {
     outbox.request(.hellos)
     // Repeat a change of holder in case it is lost: if a firewall blocks VRRP, only hellos show it.
     if new.isHolder != (old?.isHolder ?? false) { outbox.request(.repeatedHellos) }
-    // A pin must also be saved for a restart.
-    if new.isPinned != old?.isPinned { outbox.request(.settings) }
+    // These must also be saved for a restart.
+    if new.isPinned != old?.isPinned || new.isRepairUnproven != old?.isRepairUnproven { outbox.request(.settings) }
 
     // Send hellos urgently, because each step of a handover waits for one: first the holder's request, and then the
     // successor's confirmation.

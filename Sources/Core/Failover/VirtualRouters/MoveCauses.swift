@@ -121,7 +121,9 @@ extension Participation {
     let nodeName = inputs.nodeName
     let failures = inputs.failedChecks
     switch conditions.isStarted ? blocker : .stopped {
-    case nil: return failures ?? demotion.map { "\(nodeName) was demoted, because \($0.cause)" }
+    case nil:
+      guard let demotion else { return failures }
+      return (failures.map { "\($0), and it" } ?? nodeName) + " was demoted, because \(demotion.cause)"
     case .stopped: return "vipd on \(nodeName) was stopped"
     case .drained: return "an admin drained \(nodeName)"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"

@@ -102,10 +102,9 @@ extension RouterController {
       if let outcome { reporter.log(outcome, heldAddresses.failures, isHolder: isActive, inputs, &outbox, at: now) }
     case .hooks(let progress): hooks.progress = progress
     case .demotion(let demotion):
-      // Check that the decision still applies. `DemotionRule` runs on another thread, so the addresses may have moved
-      // in the meantime. Only a holder is demoted, but a demotion also ends on a standby.
-      let appliesToRole = isActive || demotion == nil
-      guard appliesToRole, configuration.demotionStep != nil, demotion != participation.demotion else { break }
+      // The decision comes from another thread, so the addresses may have moved in the meantime.
+      let appliesToRole = demotion?.applies(toHolder: isActive) ?? true
+      guard appliesToRole, configuration.demotionStep != nil, demotion != participation.lastDemotion else { break }
       health.setDemotion(demotion, &outbox)
       reporter.logDemotion(demotion, inputs, &outbox)
     case .notSent(let problem, let family, let isTotal):
@@ -114,7 +113,7 @@ extension RouterController {
       if isRefusedByFirewall { health.recordRefusedAdvertisement(inputs, at: now) }
 
     case .move(let node): health.move(to: node, inputs, &outbox, at: now)
-    case .resume: health.resume()
+    case .resume: health.resume(inputs)
     }
     return .conditions
   }

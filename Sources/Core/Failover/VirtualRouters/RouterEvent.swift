@@ -47,7 +47,7 @@ enum RouterEvent {
   /// The reconciler has reported the result of updating the kernel's addresses.
   case kernel(KernelReport.Outcome?, hasAddresses: Bool)
   case hooks(HookProgress)
-  /// ``DemotionRule`` demotes this node, or ends its demotion (nil).
+  /// ``DemotionPolicy`` demotes this node, or ends its demotion (nil).
   case demotion(Demotion?)
   /// Sending an advertisement has failed. `isTotal` is true if it failed for all destinations.
   indirect case notSent(Problem, IPFamily, isTotal: Bool)

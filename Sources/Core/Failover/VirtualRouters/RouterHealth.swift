@@ -218,13 +218,13 @@ extension RouterHealth {
 extension RouterHealth {
   /// Restores the pin and the demotion from before a restart, and ends a demotion if `failover` was removed.
   mutating func adoptConfiguration(of setup: RouterSetup, at now: Instant) {
-    if let saved = setup.savedDemotion { participation.demotion = saved }
-    if setup.configuration.demotionStep == nil { participation.demotion = nil }
+    if let saved = setup.savedDemotion { participation.lastDemotion = saved }
+    if setup.configuration.demotionStep == nil { participation.lastDemotion = nil }
     if setup.hasLeasedAddresses, setup.wasPinned { participation.pin(until: now) }
   }
 
   mutating func setDemotion(_ demotion: Demotion?, _ outbox: inout Outbox) {
-    participation.demotion = demotion
+    participation.lastDemotion = demotion
     outbox.request(.settings)
   }
 
@@ -246,9 +246,11 @@ extension RouterHealth {
   }
 
   /// Handles `vipctl resume`, which ends a pin and a demotion.
-  mutating func resume() {
+  mutating func resume(_ inputs: RouterInputs) {
     unpin()
-    participation.demotion = nil
+    if participation.lastDemotion?.endsWithResume(ofDrainedNode: inputs.conditions.drain != nil) == true {
+      participation.lastDemotion = nil
+    }
   }
 
   mutating func unpin() { participation.unpin() }

@@ -92,7 +92,8 @@ struct RouterReporter: Sendable {
   }
 
   func logDemotion(_ demotion: Demotion?, _ inputs: RouterInputs, _ outbox: inout Outbox) {
-    let change = demotion.map { "demoted, because \($0.cause)" } ?? "no longer demoted, because a peer reaches it"
+    var change = demotion.map { "demoted, because \($0.cause)" } ?? "no longer demoted"
+    if demotion?.kind == .expired { change = "no longer demoted, but does not fail back, because no repair was seen" }
     let text = "\(inputs.configuration.name): \(inputs.nodeName) is \(change)"
     outbox.log(demotion == nil ? .notice : .warning, text)
     outbox.publish(.address, text, about: inputs.configuration.name)

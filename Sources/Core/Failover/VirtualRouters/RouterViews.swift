@@ -144,6 +144,26 @@ extension RouterController {
     isActive && election.phase.handover == nil && !health.membersWithheldByDrain(inputs, at: now).isEmpty
   }
 
+  /// Whether this standby would fail back if a repair had been seen after its demotion.
+  public var isFailbackWithheld: Bool {
+    guard participation.isRepairUnproven, configuration.preemption != .never, let holder = election.holder else {
+      return false
+    }
+    return participation.fitness.isHealthy && participation.fitness.priority > holder.priority.fieldValue
+  }
+
+  /// The standbys of which only Ethernet frames reach this holder, although another one's UDP datagrams do. Their answers
+  /// may not reach clients either.
+  public func muteStandbys(among all: Members, at now: Instant) -> [String] {
+    guard isActive else { return [] }
+    let standbys = all.filter { member in
+      guard let state = members[member.node], state.isAlive(at: now) else { return false }
+      return now - state.since > PeerTiming.gracePeriod
+    }
+    guard standbys.contains(where: { $0.transports(at: now).contains(.udp) }) else { return [] }
+    return standbys.filter { $0.transports(at: now) == [.ethernet] && $0.paths.outgoing.contains(.udp) }.map(\.node)
+  }
+
   /// Whether this holder is handing over, or is comparing its failed checks with those of a healthier node.
   public var isMovePending: Bool { election.phase.handover != nil || health.comparison.deadline != nil }
 

@@ -845,6 +845,18 @@ public nonisolated struct WireStatus: Sendable {
     /// Clears the value of `isDemoted`. Subsequent reads from it will return its default value.
     public mutating func clearIsDemoted() {_uniqueStorage()._isDemoted = nil}
 
+    /// Whether that demotion began while the node was a standby, and ends as soon as its port is open.
+    public var isClosed: Bool {
+      get {_storage._isClosed}
+      set {_uniqueStorage()._isClosed = newValue}
+    }
+
+    /// From a holder: the standbys of which only Ethernet frames arrive, although another one's UDP datagrams do.
+    public var muteStandbys: [String] {
+      get {_storage._muteStandbys}
+      set {_uniqueStorage()._muteStandbys = newValue}
+    }
+
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
     public init() {}
@@ -909,6 +921,9 @@ public nonisolated struct WireStatus: Sendable {
     public var openNodes: [String] = []
 
     public var closedNodes: [String] = []
+
+    /// The closed nodes whose hellos arrived before they were tried, and still do. They are tried once a second.
+    public var liveClosedNodes: [String] = []
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -1939,7 +1954,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0")
 
   fileprivate class _StorageClass {
     var _virtualRouter: String = String()
@@ -1955,6 +1970,8 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _checks: String = String()
     var _reachability: WireStatus.Reachability? = nil
     var _isDemoted: Bool? = nil
+    var _isClosed: Bool = false
+    var _muteStandbys: [String] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1978,6 +1995,8 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _checks = source._checks
       _reachability = source._reachability
       _isDemoted = source._isDemoted
+      _isClosed = source._isClosed
+      _muteStandbys = source._muteStandbys
     }
   }
 
@@ -2009,6 +2028,8 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 11: try { try decoder.decodeSingularStringField(value: &_storage._checks) }()
         case 12: try { try decoder.decodeSingularMessageField(value: &_storage._reachability) }()
         case 13: try { try decoder.decodeSingularBoolField(value: &_storage._isDemoted) }()
+        case 14: try { try decoder.decodeSingularBoolField(value: &_storage._isClosed) }()
+        case 15: try { try decoder.decodeRepeatedStringField(value: &_storage._muteStandbys) }()
         default: break
         }
       }
@@ -2060,6 +2081,12 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       try { if let v = _storage._isDemoted {
         try visitor.visitSingularBoolField(value: v, fieldNumber: 13)
       } }()
+      if _storage._isClosed != false {
+        try visitor.visitSingularBoolField(value: _storage._isClosed, fieldNumber: 14)
+      }
+      if !_storage._muteStandbys.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._muteStandbys, fieldNumber: 15)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2082,6 +2109,8 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._checks != rhs_storage._checks {return false}
         if _storage._reachability != rhs_storage._reachability {return false}
         if _storage._isDemoted != rhs_storage._isDemoted {return false}
+        if _storage._isClosed != rhs_storage._isClosed {return false}
+        if _storage._muteStandbys != rhs_storage._muteStandbys {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2157,7 +2186,7 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
 
 nonisolated extension WireStatus.PortSurvey: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".PortSurvey"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}open_nodes\0\u{3}closed_nodes\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}open_nodes\0\u{3}closed_nodes\0\u{3}live_closed_nodes\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2167,6 +2196,7 @@ nonisolated extension WireStatus.PortSurvey: SwiftProtobuf.Message, SwiftProtobu
       switch fieldNumber {
       case 1: try { try decoder.decodeRepeatedStringField(value: &self.openNodes) }()
       case 2: try { try decoder.decodeRepeatedStringField(value: &self.closedNodes) }()
+      case 3: try { try decoder.decodeRepeatedStringField(value: &self.liveClosedNodes) }()
       default: break
       }
     }
@@ -2179,12 +2209,16 @@ nonisolated extension WireStatus.PortSurvey: SwiftProtobuf.Message, SwiftProtobu
     if !self.closedNodes.isEmpty {
       try visitor.visitRepeatedStringField(value: self.closedNodes, fieldNumber: 2)
     }
+    if !self.liveClosedNodes.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.liveClosedNodes, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: WireStatus.PortSurvey, rhs: WireStatus.PortSurvey) -> Bool {
     if lhs.openNodes != rhs.openNodes {return false}
     if lhs.closedNodes != rhs.closedNodes {return false}
+    if lhs.liveClosedNodes != rhs.liveClosedNodes {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2613,4 +2647,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: ef027b0658b03d26d73956d5af4ff622349c9657f23fc05afbc894647fbec74b  peers.proto
+// SHA-256: a585a2c8842f34f167402f2de397f7fbd28294a9b700a1286be64142a7bb695b  peers.proto

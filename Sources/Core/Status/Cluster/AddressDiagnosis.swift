@@ -30,7 +30,7 @@ struct AddressDiagnosis {
     if let failure = unhealthyHolder(holder) { return [failure, outage(ofUnhealthy: holder)].compactMap(\.self) }
     // Prefer reporting an orphaned address: a standby with a different configuration verifies different addresses, so
     // its failed verification would only be a symptom.
-    let unreachable = orphanedAddress(unknownTo: holder) ?? failedVerification(of: holder)
+    let unreachable = orphanedAddress(unknownTo: holder) ?? failedVerification(of: holder) ?? closedSurvivor(holder)
     return [unreachable, unreadyStandby].compactMap(\.self) + location.closedStandbys.map(closedPort)
   }
 
@@ -210,6 +210,19 @@ struct AddressDiagnosis {
     return location.problem(
       .unhealthyHolder, .critical, "\(text); \(standby.node) passes its checks, but is \(condition)",
       advice: "if clients get no answer, \(advice(toResume: standby))")
+  }
+
+  /// The problem that no node is left to test a demoted holder, whose port was closed at the last test.
+  private func closedSurvivor(_ holder: String) -> Problem? {
+    guard members.map(\.node) == [holder], let demotion = election.demotion else { return nil }
+    let lastReport = cluster.reports.filter { $0.key != holder }.values.min { $0.age < $1.age }?.report
+    let lastSurvey = lastReport?.roles.first { $0.name == router }?.reachability?.portSurvey
+    guard demotion.kind == .closedStandby || lastSurvey?.closedNodes.contains(holder) == true else { return nil }
+    let port = election.verifiedPortInWords
+    return Problem(
+      .closedPort, severity: .critical, node: holder, virtualRouter: router, subject: port,
+      "it holds the address, but no other node could connect to \(port) there at the last test",
+      advice: "check its service and its firewall; if clients get answers, run `vipctl resume` on \(holder)")
   }
 
   /// Why an unhealthy holder still has the addresses.

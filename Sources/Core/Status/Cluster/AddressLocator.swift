@@ -108,13 +108,25 @@ struct AddressLocator {
   private var risks: HandoverRisks {
     var risks: [String: HandoverRisks.Risk] = [:]
     for node in cluster.unsurveyedNodes(in: election) { risks[node] = .unsurveyedPort(election.verifiedPortInWords) }
-    for node in cluster.closedNodes(in: election) { risks[node] = .closedPort(election.verifiedPortInWords) }
+    for node in muteStandbys { risks[node] = .noIPContact("no IP packets from \(node) reach the holder") }
+    // A node learns only a moment later than the others that its port has opened.
+    let closed = cluster.closedNodes(in: election) + members.filter(\.role.isClosed).map(\.node)
+    for node in closed { risks[node] = .closedPort(election.verifiedPortInWords) }
     if let missingContact {
       for node in cutOffStandbys { risks[node] = .noIPContact(missingContact.problem.text) }
     }
     let good = members.filter { $0.isHealthyStandby && risks[$0.node] == nil }
     return HandoverRisks(
       standbys: risks, alternatives: good.map(\.node), closedPeers: cluster.closedPeers(in: election))
+  }
+
+  /// The standbys whose IP packets do not reach the holder, unless other connections show that only vipd's are dropped.
+  private var muteStandbys: [String] {
+    let reported = election.holders.flatMap { cluster.member($0, in: router)?.role.muteStandbys ?? [] }
+    return reported.filter { node in
+      let reachesAddress = cluster.member(node, in: router)?.role.reachability?.result == .reachable
+      return !reachesAddress && cluster.portState(of: node, in: router) != .open
+    }
   }
 
   private func successorStatus(holders: [String]) -> SuccessorStatus {
@@ -156,6 +168,7 @@ struct AddressLocator {
   private func obstacle(for next: ReportedRole, toReplacing holder: String, isSplitBrain: Bool) -> String? {
     if let problem = next.role.fault { return problem }
     if cutOffStandbys.contains(next.node) { return "no IP packets pass between it and \(holder)" }
+    if muteStandbys.contains(next.node) { return "no IP packets from it reach \(holder)" }
     if closedStandbys.contains(where: { $0.node == next.node }) { return "\(election.verifiedPortInWords) is closed" }
     return isSplitBrain ? nil : mismatch(of: next, with: holder)
   }

@@ -7,9 +7,11 @@ import VRRP
 extension ClusterView {
   /// Everything in this view that `failover: true` acts on.
   public var policyEvidence: DemotionPolicy.Evidence {
-    DemotionPolicy.Evidence(
+    var ownPorts: [VRID: ClosedStandbyRule.Evidence] = [:]
+    for election in cluster.local.elections { ownPorts[election.vrid] = cluster.ownPortEvidence(in: election) }
+    return DemotionPolicy.Evidence(
       held: demotionEvidence, demoted: expiryEvidence,
-      closedStandbys: cluster.local.elections.flatMap(cluster.closedStandbys))
+      closedStandbys: cluster.local.elections.flatMap(cluster.closedStandbys), ownPorts: ownPorts)
   }
 
   /// The evidence for each virtual router with `failover: true` that this node alone holds.
@@ -33,12 +35,15 @@ extension ClusterView {
     return demotions
   }
 
-  /// The cause of a demotion that begins now: `10.0.10.39 was unreachable: port 443 times out from web2 and web3`.
-  public func causeOfDemotion(in vrid: VRID) -> String {
-    let name = cluster.local.elections.first { $0.vrid == vrid }?.name
-    let address = summary.addresses.first { $0.virtualRouter == name }
-    guard let address, let outside = address.outsideView else { return "its address was unreachable" }
-    return "\(address.affectedTitle) was unreachable: \(outside.sentence)"
+  /// The demotion of this holder that begins now.
+  func demotionOfHolder(in election: ElectionState) -> Demotion {
+    let isOwnAddressOpen = cluster.demotionEvidence(in: election)?.openNodes.contains(cluster.local.name) == true
+    let kind: Demotion.Kind = isOwnAddressOpen ? .unreachableHolder : .closedHolder
+    let address = summary.addresses.first { $0.virtualRouter == election.name }
+    guard let address, let outside = address.outsideView else {
+      return Demotion(kind, cause: "its address was unreachable")
+    }
+    return Demotion(kind, cause: "\(address.affectedTitle) was unreachable: \(outside.sentence)")
   }
 }
 
@@ -59,8 +64,11 @@ extension ClusterReports {
       if member.node != holder.node {
         var result = member.verifyResult
         if result == .cannotConnect, !hasSameAddresses { result = .unknown }
+        let isLessHealthy = election.penalties[member.node, default: .max] > election.penalties[holder.node, default: 0]
         evidence.standbys.append(
-          .init(name: member.node, result: result, reportAge: member.known.age, roleAge: member.since))
+          .init(
+            name: member.node, result: result, reportAge: member.known.age, roleAge: member.since,
+            isLessHealthy: isLessHealthy))
       }
       guard let reachability = member.role.reachability else { continue }
       if reachability.hasSucceeded, hasSameAddresses { evidence.wasEverReached = true }
@@ -71,59 +79,32 @@ extension ClusterReports {
     return evidence
   }
 
-  /// The healthy standbys whose port is closed at the moment.
-  func closedStandbys(in election: ElectionState) -> [ClosedPortWatch.Standby] {
-    closedNodes(in: election)
-      .filter { member($0, in: election.name)?.isHealthyStandby == true }
-      .map { ClosedPortWatch.Standby(node: $0, virtualRouter: election.name) }
-  }
-
-  /// The nodes whose port is closed at the moment, while the holder's is open.
-  func closedNodes(in election: ElectionState) -> [String] {
-    guard election.failsOver, !election.followsPrimary else { return [] }
-    // Unless the holder's own address accepts connections, the service may listen only on the virtual address.
-    guard election.holders.allSatisfy({ portState(of: $0, in: election.name) == .open }) else { return [] }
-    return nodeNames.filter { portState(of: $0, in: election.name) == .closed }
-  }
-
-  /// The nodes whose port is closed, if this node is the last healthy one whose port is open; otherwise nil.
-  ///
-  /// The result does not depend on this node's role, so that it stays valid while the addresses fail back.
-  func closedPeers(in election: ElectionState) -> HandoverRisks.ClosedPeers? {
-    guard election.failsOver, !election.followsPrimary else { return nil }
-    guard let own = member(local.name, in: election.name), own.isHealthy else { return nil }
-    let ownPort = portState(of: own.node, in: election.name)
-    // The addresses can fail back to a node that has just started, and has not tested this node's port yet.
-    let mayTurnOutOpen = ownPort == .unknown && isSurveyAwaited(in: election)
-    guard ownPort == .open || mayTurnOutOpen else { return nil }
-
-    // The holder's own address is closed too if the service listens only on the virtual one, or behind an allow-list.
-    let members = reportedRoles(of: election.name)
-    let reachesAddress = [.reachable, .unreliable].contains(own.role.reachability?.result)
-    let wasEverReached = members.contains { $0.role.reachability?.hasSucceeded == true }
-    guard !reachesAddress, wasEverReached else { return nil }
-
-    let candidates = election.holders + members.filter(\.isHealthy).map(\.node)
-    let liveNodes = (election.holders + members.map(\.node)).uniqued
-    let closed = liveNodes.filter { portState(of: $0, in: election.name) == .closed }
-    guard !closed.isEmpty, candidates.allSatisfy({ $0 == own.node || closed.contains($0) }) else { return nil }
-    return HandoverRisks.ClosedPeers(port: election.verifiedPortInWords, nodes: closed)
-  }
-
-  /// The nodes that may join ``closedNodes(in:)`` once a vipd that has just started has made its first survey.
-  func unsurveyedNodes(in election: ElectionState) -> [String] {
-    guard election.failsOver, !election.followsPrimary else { return [] }
-    guard isSurveyAwaited(in: election) else { return [] }
-    return nodeNames.filter { !election.holders.contains($0) && portState(of: $0, in: election.name) != .open }
-  }
-
-  private func isSurveyAwaited(in election: ElectionState) -> Bool {
-    // Hellos do not say when a vipd has started, but its role began no earlier.
-    var ages = election.memberRoles.mapValues { min($0.since, local.uptime) }
-    ages[local.name] = local.uptime
-    return ages.contains { node, age in
-      age < PortSurvey.maxDelay && member(node, in: election.name)?.role.reachability?.portSurvey == nil
+  /// What the surveys say about this node's own port; nil without `failover: true`.
+  func ownPortEvidence(in election: ElectionState) -> ClosedStandbyRule.Evidence? {
+    guard election.failsOver, !election.followsPrimary, let own = member(local.name, in: election.name) else {
+      return nil
     }
+    var evidence = ClosedStandbyRule.Evidence()
+    evidence.isOpen = portState(of: own.node, in: election.name) == .open
+    evidence.isClosed = isLiveAndClosed(own.node, in: election.name)
+    evidence.shouldServe = own.state == .backup && own.role.checks == .passing
+    evidence.demotion = election.demotion?.kind
+    guard let held = demotionEvidence(in: election), let holder = election.holders.first, holder != own.node else {
+      return evidence
+    }
+    if held.isReached {
+      if portState(of: holder, in: election.name) == .open { evidence.holder = .open }
+      if isLiveAndClosed(holder, in: election.name) { evidence.holder = .onlyVirtual }
+    } else if held.openNodes.contains(holder), DemotionRule.verdict(on: held) == .withheld(.noOpenStandby) {
+      evidence.holder = .beyondHelp
+    }
+    return evidence
+  }
+
+  /// Whether no node can connect to a node's own address, and one has tried since that node's vipd is running.
+  private func isLiveAndClosed(_ node: String, in router: String) -> Bool {
+    let surveys = reportedRoles(of: router).compactMap(\.role.reachability?.portSurvey)
+    return portState(of: node, in: router) == .closed && surveys.contains { $0.liveClosedNodes?.contains(node) == true }
   }
 }
 

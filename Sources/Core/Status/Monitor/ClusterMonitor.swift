@@ -22,6 +22,8 @@ public struct ClusterMonitor: Sendable {
     case demotion(Demotion?, in: VRID)
     /// Survey the standbys' ports once a second in these virtual routers, and in no others.
     case surveyOutages(Set<VRID>)
+    /// Begin the port surveys again, because other nodes are alive now. These are tried once a second while they are closed.
+    case surveyPorts(liveNodes: [String])
     /// Answered by ``AlertRules/finishDelivery(to:failure:at:)``.
     case alert(AlertMessage, to: AlertRules.Receiver)
     case log(Message)
@@ -36,6 +38,7 @@ public struct ClusterMonitor: Sendable {
   private var reports: ReceivedReports = ReceivedReports()
   private var demotions: DemotionPolicy = DemotionPolicy()
   private var historyWriter: HistoryWriter = HistoryWriter()
+  private var liveNodes: [String] = []
   private var changeLog: ChangeLog = ChangeLog()
 
   public init() {}
@@ -46,6 +49,9 @@ public struct ClusterMonitor: Sendable {
   public mutating func update(with snapshot: StatusSnapshot, history: HistoryLog) -> [Directive] {
     update(with: snapshot.localState, history: history, at: snapshot.now, wallClock: snapshot.wallClock)
   }
+
+  /// Records `vipctl resume` on a node that is not drained.
+  public mutating func overruleClosedPorts() { demotions.overruleClosedPorts() }
 
   /// The cluster and its history as the next update will find them. This changes nothing.
   public func view(from snapshot: StatusSnapshot, history: HistoryLog) -> (view: ClusterView, history: HistoryLog) {
@@ -66,7 +72,9 @@ public struct ClusterMonitor: Sendable {
     }
     directives.append(.report(ReportMessage(local.report, history: history, wallClock: wallClock).encoded))
     directives += changeLog.changes(in: view, at: now, wallClock: wallClock)
-    directives += demotions.evaluate(view.policyEvidence, at: now).map { directive(for: $0, in: view) }
+    directives += demotions.evaluate(view.policyEvidence, at: now).compactMap { directive(for: $0, in: view) }
+    let live = local.peers.map(\.name).filter(view.cluster.sendsHellos)
+    if exchange(&liveNodes, with: live) != live { directives.append(.surveyPorts(liveNodes: live)) }
     directives += alerts.dueAlerts(in: view, at: now)
     interval = interval(after: view.summary)
     return directives
@@ -79,11 +87,19 @@ public struct ClusterMonitor: Sendable {
       wallClock: wallClock)
   }
 
-  private func directive(for action: DemotionPolicy.Action, in view: ClusterView) -> Directive {
+  private func directive(for action: DemotionPolicy.Action, in view: ClusterView) -> Directive? {
+    func demotion(in vrid: VRID, _ make: (ElectionState) -> Demotion?) -> Directive? {
+      view.cluster.local.elections.first { $0.vrid == vrid }.map { .demotion(make($0), in: vrid) }
+    }
     switch action {
-    case .surveyOutages(let vrids): .surveyOutages(vrids)
-    case .demote(let vrid): .demotion(Demotion(cause: view.causeOfDemotion(in: vrid)), in: vrid)
-    case .restore(let vrid): .demotion(nil, in: vrid)
+    case .surveyOutages(let vrids): return .surveyOutages(vrids)
+    case .demoteHolder(let vrid): return demotion(in: vrid, view.demotionOfHolder)
+    case .demoteStandby(let vrid):
+      return demotion(in: vrid) {
+        Demotion(.closedStandby, cause: "no other node can connect to \($0.verifiedPortInWords) there")
+      }
+    case .restore(let vrid): return .demotion(nil, in: vrid)
+    case .expire(let vrid): return demotion(in: vrid) { $0.demotion?.afterExpiry }
     }
   }
 

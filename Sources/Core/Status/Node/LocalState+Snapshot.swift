@@ -40,6 +40,8 @@ extension StatusSnapshot {
       isCutOff: router.role == .initialize && router.blocker?.isCutOff == true,
       isMovePending: router.isMovePending,
       areHooksUnfinished: areHooksUnfinishedOnHolder(of: router),
+      penalties: penalties(in: router),
+      demotion: router.participation.demotion,
       missing: missingAddress(of: router))
   }
 
@@ -48,6 +50,12 @@ extension StatusSnapshot {
     return router.members.states.contains { member in
       member.role == .active && member.isAlive(at: now) && member.report.isUnfinished
     }
+  }
+
+  private func penalties(in router: RouterController) -> [String: UInt8] {
+    var penalties = [name: router.participation.fitness.penalty]
+    for member in router.members.states { penalties[member.node] = member.report.fitness.penalty }
+    return penalties
   }
 
   private func memberRoles(in router: RouterController) -> [String: MemberRole] {

@@ -26,7 +26,7 @@ extension StatusSnapshot {
     faults += routers.compactMap(demotionProblem(in:))
     var warnings = file.rejected == nil ? [] : [Problem.rejectedReload]
     warnings += hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems + self.warnings
-    warnings += diagnosis.placementWarnings
+    warnings += diagnosis.placementWarnings + routers.compactMap(withheldFailbackProblem(in:))
     let checksPass = trackers.allSatisfy { $0.up || $0.showsReplica }
     return NodeHealth(isHealthy: faults.isEmpty && checksPass, problems: faults + warnings)
   }
@@ -54,10 +54,26 @@ extension StatusSnapshot {
 
   private func demotionProblem(in router: RouterController) -> Problem? {
     guard let demotion = router.participation.demotion else { return nil }
+    if demotion.kind == .closedStandby {
+      let port = verifyLogs[router.configuration.name].map { "port \($0.verification.check.port)" }
+      return Problem(
+        .closedPort, virtualRouter: router.configuration.name, subject: port,
+        "demoted, because \(demotion.cause)",
+        advice:
+          "check its service and its firewall; if it serves only the virtual address, run `vipctl resume` on \(name)")
+    }
     return Problem(
       .demoted, virtualRouter: router.configuration.name, "demoted, because \(demotion.cause)",
       advice: "check its service and its firewall; after the repair, run `vipctl resume` on \(name), "
         + "or wait until the demotion is ten minutes old")
+  }
+
+  private func withheldFailbackProblem(in router: RouterController) -> Problem? {
+    guard router.isFailbackWithheld, let demotion = router.participation.lastDemotion else { return nil }
+    return Problem(
+      .withheldFailback, virtualRouter: router.configuration.name,
+      "it does not take the address back, because no repair was seen since \(demotion.cause)",
+      advice: "check its firewall and its switch port; after the repair, run `vipctl resume` on \(name)")
   }
 
   // MARK: Its roles
@@ -79,6 +95,8 @@ extension StatusSnapshot {
       impact: fault?.impact ?? .harmless,
       isPinned: participation.isPinned,
       isDemoted: participation.demotion != nil,
+      isClosed: participation.demotion?.kind == .closedStandby,
+      muteStandbys: router.muteStandbys(among: node.members, at: now),
       addresses: configuration.addresses.map(\.ip).filter { !$0.isLinkLocal },
       isInstalled: configuration.addresses.allSatisfy { diagnosis.condition(of: $0, router).isInstalled },
       checks: checks(of: router),
@@ -94,7 +112,9 @@ extension StatusSnapshot {
     if let fault = electionFault(in: router) { return fault }
     // A demotion counts as harmless, because it records a past failure. Only `verify` shows whether clients reach the
     // node now.
-    return router.participation.demotion == nil ? nil : ("it is demoted", .harmless)
+    return router.participation.demotion.map { demotion in
+      (demotion.kind == .closedStandby ? "its port is closed" : "it is demoted", .harmless)
+    }
   }
 
   private func electionFault(in router: RouterController) -> Fault? {

@@ -45,6 +45,10 @@ public struct NodeReport: Codable, Sendable, Hashable {
     /// Whether `vipctl move` keeps the addresses on the node.
     public var isPinned: Bool = false
     @OmittedIfFalse public var isDemoted: Bool = false
+    /// Whether that demotion began while the node was a standby, and ends as soon as its port is open. Not in the JSON.
+    var isClosed: Bool = false
+    /// On a holder, the standbys of which only Ethernet frames arrive. Not in the JSON.
+    var muteStandbys: [String] = []
     /// The virtual addresses in the node's configuration, without link-local ones.
     public var addresses: [IPAddress]
     /// Whether the node's kernel has confirmed all of the addresses.

@@ -41,8 +41,9 @@ public struct Reachability: Codable, Sendable, Hashable {
 
   /// What a node reports while it lacks its own network.
   var withoutFailure: Reachability {
-    guard isFailure else { return self }
-    return Reachability(hasSucceeded: hasSucceeded, outageSurvey: outageSurvey, portSurvey: portSurvey)
+    var reported = isFailure ? Reachability(hasSucceeded: hasSucceeded, outageSurvey: outageSurvey) : self
+    reported.portSurvey = portSurvey?.updated(liveNodes: [])
+    return reported
   }
 
   /// The result as these nodes see it: `port 443 times out from web2`.

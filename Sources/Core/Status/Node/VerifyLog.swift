@@ -18,6 +18,12 @@ public struct VerifyLog: Sendable {
     if previous.verification.addresses == verification.addresses { attempts = previous.attempts }
   }
 
+  /// Forgets that nodes were closed while they were alive, unless they still are. They may return repaired.
+  public mutating func recordLiveNodes(_ nodes: [String]) {
+    guard let last = portSurvey?.result else { return }
+    portSurvey?.result = last.updated(liveNodes: nodes.filter((last.liveClosedNodes ?? []).contains))
+  }
+
   /// The results that are still valid.
   public func reachability(at now: Instant) -> Reachability {
     var reachability = attempts.reachability(at: now)

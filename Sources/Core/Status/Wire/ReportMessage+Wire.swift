@@ -79,6 +79,8 @@ extension NodeReport.Role {
       case .unknown, .UNRECOGNIZED: .unknown
       }
     isDemoted = wire.isDemoted
+    isClosed = wire.isClosed
+    muteStandbys = wire.muteStandbys
     guard !wire.hasIsDemoted else { return }
     // Version 0.11 states these two facts only among its problems.
     let kinds = problems.filter { $0.virtualRouter == wire.virtualRouter }.map(\.kind)
@@ -96,6 +98,8 @@ extension NodeReport.Role {
     wire.problem = fault ?? ""
     wire.isPinned = isPinned
     wire.isDemoted = isDemoted
+    wire.isClosed = isClosed
+    wire.muteStandbys = muteStandbys
     wire.addresses = addresses.map(\.description)
     wire.isInstalled = isInstalled
     wire.checks = checks.rawValue
@@ -119,6 +123,7 @@ extension Reachability {
     if !wire.failedAddresses.isEmpty { failedAddresses = wire.failedAddresses.compactMap { IPAddress($0) } }
     if wire.hasPortSurvey {
       portSurvey = PortSurvey(openNodes: wire.portSurvey.openNodes, closedNodes: wire.portSurvey.closedNodes)
+        .updated(liveNodes: wire.portSurvey.liveClosedNodes)
     }
   }
 
@@ -133,6 +138,7 @@ extension Reachability {
     if let portSurvey {
       wire.portSurvey.openNodes = portSurvey.openNodes
       wire.portSurvey.closedNodes = portSurvey.closedNodes
+      wire.portSurvey.liveClosedNodes = portSurvey.liveClosedNodes ?? []
     }
     return wire
   }

@@ -126,8 +126,10 @@ extension NodeReport {
       if let survey = role.reachability?.portSurvey {
         role.reachability?.portSurvey = PortSurvey(
           openNodes: nodes.intersection(survey.openNodes).sorted(),
-          closedNodes: nodes.intersection(survey.closedNodes).sorted())
+          closedNodes: nodes.intersection(survey.closedNodes).sorted()
+        ).updated(liveNodes: survey.liveClosedNodes ?? [])
       }
+      role.muteStandbys = nodes.intersection(role.muteStandbys).sorted()
       return role
     }
     return report

@@ -72,7 +72,9 @@ struct DemotionTests {
 
       try cluster["n1"].filterInput(closedVirtualPort)
       let drain = try cluster.vipctl("drain", on: "n2")
-      #expect(drain.status == .exited(1) && drain.output.contains("`vipctl resume` on n2"), "\(drain.output)")
+      #expect(drain.status == .exited(1) && drain.output.contains("n2 was not drained"), "\(drain.output)")
+      #expect(try cluster["n2"].holds(Cluster.address) && cluster.status("n2").drain == nil)
+      #expect(try !cluster.vipctl("drain", on: "n2").status.isSuccess)
     }
   }
 
@@ -179,23 +181,21 @@ struct DemotionTests {
     }
   }
 
-  @Test("A node that boots with a closed port, or is resumed before its repair, leaves again after its failback")
+  @Test("A node that boots with a closed port gets the address only if an admin insists")
   func failback() async throws {
-    try await Cluster.withReachableAddress(file("preempt: true", "connections: keep")) { cluster in
-      func awaitDemotion(number: Int) async throws {
-        try await cluster.wait(until: "n1 was demoted \(number) times") {
-          try cluster.moves(on: "n2").count { $0.cause.hasPrefix("n1 was demoted") } == number
-        }
-        try await cluster.holder(is: "n2")
-      }
+    try await Cluster.withReachableAddress(file("preempt: {after: 20s}", "connections: keep")) { cluster in
       try await cluster.expectMove { try cluster.testbed.killHost(cluster["n1"]) }
       try cluster.testbed.bootHost(cluster["n1"])
       try cluster["n1"].filterInput(closedPort)
       try await cluster["n1"].startHTTPService()
       try cluster.start("n1")
-      try await awaitDemotion(number: 1)
+      try await cluster.awaitStatus(on: "n2", saying: "WARNING: port 80 is closed on n1", "n3, ready")
+      try await Task.sleep(for: patience * 2)
+      #expect(try cluster.moves(on: "n2").last?.to == "n2" && cluster.router(on: "n1").transitions == 1)
       try cluster.command("resume", on: "n1")
-      try await awaitDemotion(number: 2)
+      try await cluster.wait(until: "n1 was demoted as the holder") {
+        try cluster.moves(on: "n2").contains { $0.cause.hasPrefix("n1 was demoted") }
+      }
     }
   }
 

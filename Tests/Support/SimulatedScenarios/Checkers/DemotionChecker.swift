@@ -82,7 +82,8 @@ extension ExternalEvent {
       .delay, .attack, .unknownHost, .newHardwareAddress:
       []
     case .crash(let node), .kill(let node), .freeze(let node), .hang(let node, _), .linkDown(let node),
-      .flush(let node), .manual(let node, _), .firewall(let node, _), .port(let node, _), .startPlain(let node):
+      .flush(let node), .manual(let node, _), .firewall(let node, _), .port(let node, _), .spoofingFilter(let node, _),
+      .startPlain(let node):
       [node]
     case .reload, .cut, .block, .partition: nil
     case .on(_, let incident): incident.victims
