@@ -17,17 +17,19 @@ struct DrainCommand: AsyncParsableCommand {
       Without --for, it ends when the host boots.
 
       The command refuses a successor that is unhealthy, or exchanges no IP packets with this node. It cannot see the health of keepalived, or of a node \
-      without the same key. With `verify`, it reports whether the new holder responds. With `verify`'s `failover`, it also refuses a successor whose \
+      without the same key. With `verify`, it reports whether the new holder responds, and takes back a drain that has made an address unreachable. With `verify`'s `failover`, it also refuses a successor whose \
       port stays closed for 13 s, and does not drain the last healthy node whose port is open.
 
       With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \
       none of them. Without that key, or if vipd cannot see some connections, --wait says so and does not drain the node.
 
       Exit codes: 0 other nodes hold the addresses; 1 no other node took over, the new holder does not answer (unless `verify` has never succeeded), \
-      connections were left or lost with --wait, or the command failed. Only what this run moves is tested, so repeating a failed drain can exit with 0.
+      connections were left or lost with --wait, or the command failed.
       """)
 
   private static let pollInterval = Duration.milliseconds(200)
+  /// How long a handover takes that `resume` causes by itself.
+  private static let failbackTime: Duration = .milliseconds(300)
 
   @Option(
     name: .customLong("for"),
@@ -59,14 +61,49 @@ struct DrainCommand: AsyncParsableCommand {
       hints: \.resumeHintsForSuccessors)
     let before = try await request.run(from: status).before
     let moved = before.summary.addresses.filter { $0.holders.contains(before.node) }
-    let remedy = "run `vipctl resume` on \(before.node) to end the drain"
-    try await NewHolderCheck(client: daemon.client, moved: moved, remedy: remedy, outlastsDemotion: true).run()
+    if let fault = try await NewHolderCheck(client: daemon.client, moved: moved, acceptsAnyHolder: true).run() {
+      let remedy = "if clients cannot either, run `vipctl resume` on \(before.node) to end the drain"
+      guard !force, !fault.harmed.isEmpty else { throw failure("\(fault.cause) (\(remedy))") }
+      let outcome = try await takeBack(fault.harmed, to: before.node)
+      throw failure("\(before.node) was not drained: \(fault.cause); \(outcome)")
+    }
+    if moved.isEmpty, !force { try requireNoDependence(in: before) }
     // Verifying takes seconds, in which another admin may have resumed this node.
     let hasVerified = moved.contains { $0.outsideView != nil }
     if hasVerified { try await requireNoAddress(in: daemon.client.status()) }
     guard let wait else { return }
     try await waitForConnections(atMost: wait.duration, after: before)
     Terminal.write("no connections are left on \(printable(before.node))\n")
+  }
+
+  /// Ends a drain that has made these virtual routers unreachable, and brings them back.
+  ///
+  /// - Returns: What has happened, for the admin.
+  private func takeBack(_ routers: [String], to node: String) async throws -> String {
+    _ = try await daemon.client.resume()
+    try await Task.sleep(for: Self.failbackTime)
+    let addresses = try await daemon.client.status().summary.addresses
+    let away = addresses.filter { routers.contains($0.virtualRouter) && !$0.holders.contains(node) }
+    guard !away.isEmpty else { return "\(node) holds \(routers.inWords) again" }
+    do {
+      return try await daemon.client.move(away.map(\.virtualRouter), to: node).message
+    } catch {
+      return "\(node) is resumed, but cannot take it back: \(error)"
+    }
+  }
+
+  /// Throws if an earlier drain has left an address on a node that is demoted and still unreachable. Clients may depend on
+  /// this node then, so `until vipctl drain; do :; done; reboot` must not go on.
+  private func requireNoDependence(in status: NodeStatus) throws {
+    for address in status.summary.addresses where address.state == .unreachable && !address.isReady {
+      let holder = status.nodes.first { address.holders == [$0.node] }
+      guard let holder,
+        holder.report?.roles.contains(where: { $0.name == address.virtualRouter && $0.isDemoted }) == true
+      else { continue }
+      throw failure(
+        "\(status.node) is drained, but \(address.affectedTitle) is unreachable on \(holder.node), and no other node is ready "
+          + "(if clients get no answer either, run `vipctl resume` on \(status.node))")
+    }
   }
 
   /// Throws if a successor cannot forward the packets of this node's old connections.
@@ -150,50 +187,5 @@ private struct DrainProgress {
     guard let lastReport else { return true }
     let interval = count == lastReport.count ? Self.intervalWithoutChange : Self.intervalAfterChange
     return .now - lastReport.time >= interval
-  }
-}
-
-/// vipctl resume: ends a drain, a demotion, or a move.
-struct ResumeCommand: AsyncParsableCommand {
-  static let configuration = CommandConfiguration(
-    commandName: "resume", abstract: "End a drain, a demotion, or a move, and return this node to normal operation.")
-
-  @OptionGroup var daemon: DaemonOptions
-
-  func run() async throws {
-    Terminal.write(printable(try await daemon.client.resume()) + "\n")
-    // The command has succeeded, so a failure to add a hint must not change its exit status.
-    guard let status = try? await daemon.client.status() else { return }
-    for node in status.summary.problems.compactMap(\.node).uniqued where node != status.node {
-      if let hint = status.resumeHint(for: node) { Terminal.write(hint + "\n") }
-    }
-  }
-}
-
-extension NodeStatus {
-  /// What to run on the drained or demoted nodes, if an address that this node holds has no ready successor.
-  fileprivate var resumeHintsForSuccessors: [String] {
-    let exposed = summary.addresses.filter { $0.holders.contains(node) && !$0.isReady }
-    let obstacles = summary.problems.filter { problem in
-      switch problem.kind {
-      case .drainedNode: !exposed.isEmpty
-      case .demoted: exposed.contains { $0.virtualRouter == problem.virtualRouter }
-      default: false
-      }
-    }
-    return obstacles.compactMap(\.node).uniqued.filter { $0 != node }.compactMap(resumeHint)
-  }
-
-  /// What to run on a node that is drained or demoted; nil if it is neither. Only the nodes' reports tell those states
-  /// from a failed check, so the daemon's own refusals cannot.
-  func resumeHint(for node: String) -> String? {
-    let problems = summary.problems.filter { $0.node == node }
-    let command = "run `vipctl resume` on \(node)"
-    if let drain = problems.first(where: { $0.kind == .drainedNode }) {
-      let repair = problems.contains { $0.kind == .demoted } ? "it is also demoted, so repair it first; " : ""
-      return printable("\(node) is \(drain.text) (\(repair)\(command) when its maintenance is over)")
-    }
-    guard problems.contains(where: { $0.kind == .demoted }) else { return nil }
-    return printable("\(node) is demoted (check its service and its firewall; after the repair, \(command))")
   }
 }

@@ -43,7 +43,9 @@ struct MoveCommand: AsyncParsableCommand {
     let (confirmation, before) = try await request.run(from: daemon.client.status())
     let chosen = confirmation.virtualRouters ?? []
     let moved = before.summary.addresses.filter { chosen.contains($0.virtualRouter) && $0.holders != [node] }
-    try await NewHolderCheck(client: daemon.client, moved: moved, remedy: "move it to another node").run()
+    if let failure = try await NewHolderCheck(client: daemon.client, moved: moved, acceptsAnyHolder: false).run() {
+      throw CommandFailure(printable("\(failure.cause) (if clients cannot either, move it to another node)"))
+    }
     try await requireOnTarget(chosen)
   }
 

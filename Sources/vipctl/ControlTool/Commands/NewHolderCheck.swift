@@ -5,37 +5,46 @@ import TextOutput
 
 /// After `vipctl drain` and `vipctl move`: whether the new holder answers, for virtual routers with `verify`.
 struct NewHolderCheck {
-  /// How long to wait for an answer. A service may need a moment after its address has arrived.
+  /// How long to wait for a holder's answer. A service may need a moment after its address has arrived.
   private static let timeout = Duration.seconds(8)
   private static let pollInterval = Duration.milliseconds(200)
+
+  /// Why the command has not worked.
+  struct Failure {
+    let cause: String
+    /// The virtual routers that showed no fault before the command, and that no node reaches now.
+    let harmed: [String]
+  }
 
   let client: ControlClient
   /// The virtual routers that the command has moved, as they were before.
   let moved: [AddressSummary]
-  /// How to undo the command.
-  let remedy: String
-  /// Whether the command stays in effect after the new holder is demoted. A drain does, and a move does not.
-  var outlastsDemotion = false
+  /// Whether any node will do. The check then follows the addresses if they leave a new holder that is demoted.
+  let acceptsAnyHolder: Bool
 
-  /// Prints a line for each moved virtual router that has `verify`.
+  /// Prints a line for each moved virtual router that has `verify`. This does not undo the command.
   ///
-  /// - Throws: If no node reaches a new holder, or if it is demoted for that reason. This does not undo the command.
-  func run() async throws {
+  /// - Returns: Nil unless no node reaches a new holder, or it is demoted for that reason, and no other node is ready.
+  /// - Throws: If a holder that the command has named is demoted.
+  func run() async throws -> Failure? {
     let names = moved.filter { $0.outsideView != nil }.map(\.virtualRouter)
-    guard !names.isEmpty else { return }
-    let end = ContinuousClock.now + Self.timeout
-    let oldDemotions = try await demotions(in: client.status().summary)
+    guard !names.isEmpty else { return nil }
+    var end = ContinuousClock.now + Self.timeout
+    var knownDemotions = try await demotions(in: client.status().summary)
     var summary: ClusterSummary
     var addresses: [AddressSummary]
     repeat {
       try await Task.sleep(for: Self.pollInterval)
       summary = try await client.status().summary
-      // The addresses leave a demoted node, so the results that follow would be about another holder.
-      if let demotion = demotions(in: summary).first(where: { !oldDemotions.contains($0) }) {
-        throw CommandFailure(
-          printable(outlastsDemotion ? "\(demotion); if clients get no answer, \(remedy)" : "\(demotion)"))
-      }
       addresses = summary.addresses.filter { names.contains($0.virtualRouter) }
+      for demotion in demotions(in: summary) where !knownDemotions.contains(demotion) {
+        // The addresses leave a demoted node, so the results that follow are about another holder.
+        guard acceptsAnyHolder else { throw CommandFailure(printable("\(demotion)")) }
+        let stuck = addresses.filter { $0.holders == [demotion.node] && !$0.isReady && $0.state.isFailure }
+        guard stuck.isEmpty else { return failure(of: stuck) }
+        knownDemotions.append(demotion)
+        end = .now + Self.timeout
+      }
     } while .now < end && !addresses.allSatisfy(answersOnNewHolder)
 
     for address in addresses {
@@ -47,14 +56,17 @@ struct NewHolderCheck {
       let note = "note: `verify` has never succeeded for \(address.title), so test the new holder from a client"
       Terminal.write(printable(note) + "\n")
     }
-    let failed = silent.filter { !summary.isOnlyUnverified($0) }.map(failure(of:))
-    guard failed.isEmpty else {
-      throw CommandFailure(printable("\(failed.joined(separator: "; ")) (if clients cannot either, \(remedy))"))
-    }
+    let failed = silent.filter { !summary.isOnlyUnverified($0) }
+    return failed.isEmpty ? nil : failure(of: failed)
+  }
+
+  private func failure(of addresses: [AddressSummary]) -> Failure {
+    let harmed = addresses.filter { $0.state == .unreachable && before($0)?.state.isFailure == false }
+    return Failure(cause: addresses.map(cause(of:)).joined(separator: "; "), harmed: harmed.map(\.virtualRouter))
   }
 
   /// Names the nodes that have tried, because the fault may be theirs, and not the new holder's.
-  private func failure(of address: AddressSummary) -> String {
+  private func cause(of address: AddressSummary) -> String {
     let results = address.outsideView?.nodes ?? [:]
     let observers = results.filter(\.value.isFailure).keys.sorted()
     let target = "\(address.affectedTitle) on \(address.holders.first ?? "any node")"
@@ -67,8 +79,11 @@ struct NewHolderCheck {
     }
   }
 
+  private func before(_ address: AddressSummary) -> AddressSummary? {
+    moved.first { $0.virtualRouter == address.virtualRouter }
+  }
+
   private func answersOnNewHolder(_ address: AddressSummary) -> Bool {
-    let oldHolders = moved.first { $0.virtualRouter == address.virtualRouter }?.holders
-    return address.state == .reachable && address.holders != oldHolders
+    address.state == .reachable && address.holders != before(address)?.holders
   }
 }

@@ -39,6 +39,48 @@ struct RiskyHandoverTests {
     }
   }
 
+  @Test("A command also waits for a successor that has demoted itself", arguments: [["drain"], ["move", "n2"]])
+  func demotedSuccessor(command: [String]) async throws {
+    let file = ClusterFile(trackers: ["proxy": "tcp: 80, timeout: 10s"], more: ["verify: {tcp: 80, failover: true}"])
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster["n2"].filterInput("tcp dport 80 drop")
+      try await cluster.awaitStatus(on: "n1", saying: "n2: demoted, because no other node can connect to port 80")
+      try await cluster.expectMove {
+        let vipctl = try cluster["n1"].spawn(Programs.beside("vipctl"), command)
+        try await cluster.wait(until: "it waits") { vipctl.log.contains("waiting until port 80 is open on n2") }
+        try cluster["n2"].openInput()
+        #expect(try await vipctl.wait().isSuccess, "\(vipctl.log)")
+      }
+    }
+  }
+
+  @Test("A drain that makes the address unreachable is taken back, also without `failover` and `preempt`")
+  func failedDrain() async throws {
+    let file = ClusterFile(more: ["verify: {tcp: 80}", "preempt: false"])
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster["n2"].filterInput("tcp dport 80 drop")
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains("n1 was not drained"), "\(drain)")
+      #expect(try cluster["n1"].holds(Cluster.address) && cluster.status("n1").drain == nil)
+
+      let forced = try cluster.vipctl("drain", "--force", on: "n1")
+      #expect(try forced.status == .exited(1) && cluster.status("n1").drain != nil, "\(forced)")
+    }
+  }
+
+  @Test("A successor whose own IP packets are lost is refused")
+  func muteStandby() async throws {
+    try await Cluster.with(ClusterFile()) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster.testbed.filterAtSwitch(table: "mute", ["iifname \(cluster["n2"].ports()[0]) ether type ip drop"])
+      for node in ["n1", "n3"] {
+        try await cluster.awaitStatus(on: node, saying: "n2, not ready: no IP packets from it reach n1")
+      }
+      #expect(try cluster.expectRefusals(on: ["n3"], saying: "repair n2") == [["`vipctl drain` on n2"], []])
+      try await cluster.drainSuccessorAndHolder()
+    }
+  }
+
   @Test("The last open node is not drained, although the address has failed back to a closed one")
   func lastOpenNode() async throws {
     try await Cluster.withReachableAddress(Self.failingOver, on: .lan(nodes: 2)) { cluster in

@@ -1,0 +1,49 @@
+import ArgumentParser
+import HostTools
+import Status
+import TextOutput
+
+/// vipctl resume: ends a drain, a demotion, or a move.
+struct ResumeCommand: AsyncParsableCommand {
+  static let configuration = CommandConfiguration(
+    commandName: "resume", abstract: "End a drain, a demotion, or a move, and return this node to normal operation.")
+
+  @OptionGroup var daemon: DaemonOptions
+
+  func run() async throws {
+    Terminal.write(printable(try await daemon.client.resume()) + "\n")
+    // The command has succeeded, so a failure to add a hint must not change its exit status.
+    guard let status = try? await daemon.client.status() else { return }
+    for node in status.summary.problems.compactMap(\.node).uniqued where node != status.node {
+      if let hint = status.resumeHint(for: node) { Terminal.write(hint + "\n") }
+    }
+  }
+}
+
+extension NodeStatus {
+  /// What to run on the drained or demoted nodes, if an address that this node holds has no ready successor.
+  var resumeHintsForSuccessors: [String] {
+    let exposed = summary.addresses.filter { $0.holders.contains(node) && !$0.isReady }.map(\.virtualRouter)
+    let obstacles = nodes.filter { other in
+      guard other.node != node, let report = other.report else { return false }
+      return report.roles.contains { exposed.contains($0.name) && ($0.isDemoted || report.isDrained) }
+    }
+    return obstacles.map(\.node).compactMap(resumeHint)
+  }
+
+  /// What to run on a node that is drained or demoted; nil if it is neither.
+  func resumeHint(for node: String) -> String? {
+    guard let other = nodes.first(where: { $0.node == node && $0.isAlive }), let report = other.report else {
+      return nil
+    }
+    let command = "run `vipctl resume` on \(node)"
+    let isDemoted = report.roles.contains(where: \.isDemoted)
+    if report.isDrained {
+      let drain = summary.problems.first { $0.node == node && $0.kind == .drainedNode }?.text ?? "drained"
+      let repair = isDemoted ? "it is also demoted, so repair it first; " : ""
+      return printable("\(node) is \(drain) (\(repair)\(command) when its maintenance is over)")
+    }
+    guard isDemoted else { return nil }
+    return printable("\(node) is demoted (check its service and its firewall; after the repair, \(command))")
+  }
+}
