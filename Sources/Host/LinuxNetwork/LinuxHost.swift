@@ -48,6 +48,7 @@ public final class LinuxHost: @unchecked Sendable {
   private var receptionFilter: ReceptionFilter?
   /// The indexes of the interfaces on which vipd has turned on `promote_secondaries`.
   private var promotingInterfaces: Set<Int> = []
+  private var networkRoutes: NetworkRoutes = NetworkRoutes()
   private var memberships: Set<GroupMembership> = []
   private var sampledMemberships: Set<GroupMembership> = []
 
@@ -224,7 +225,9 @@ extension LinuxHost {
 extension LinuxHost {
   /// Reads all interfaces with their addresses, sorted by index.
   public func interfaces() throws(HostNetworkFailure) -> [NetworkInterface] {
-    let found = try HostLink.all(asking: route).map(\.interface)
+    let links = try HostLink.all(asking: route)
+    networkRoutes.update(links)
+    let found = links.map(\.interface)
     knownInterfaces = Dictionary(uniqueKeysWithValues: found.map { ($0.index, $0) })
     return found
   }
@@ -310,15 +313,19 @@ extension LinuxHost {
       let removalAndAddition = [RouteRequest.remove(blocker)] + additions(of: [placements[index]], lease: lease)
       replies[index] = route.exchange(removalAndAddition)[1]
     }
-    return results(of: replies, for: placements, accepting: [0, EEXIST], KernelOperation.addAddress)
+    let results = results(of: replies, for: placements, accepting: [0, EEXIST], KernelOperation.addAddress)
+    changeNetworkRoutes(networkRoutes.hold(successes(among: placements, results), lease: lease))
+    return results
   }
 
-  /// Restarts the lease of installed addresses, in one exchange with the kernel. Routes and neighbors are not affected.
+  /// Restarts the lease of installed addresses, and of the routes to their networks. Neighbors are not affected.
   /// An address that was removed is installed again.
   /// - Returns: one result per placement, in order.
   public func renew(_ placements: [AddressPlacement], lease: Duration?) -> [Result<Void, HostNetworkFailure>] {
     let replies = route.exchange(additions(of: placements, lease: lease))
-    return results(of: replies, for: placements, accepting: [0], KernelOperation.addAddress)
+    let results = results(of: replies, for: placements, accepting: [0], KernelOperation.addAddress)
+    changeNetworkRoutes(networkRoutes.hold(successes(among: placements, results), lease: lease))
+    return results
   }
 
   /// Removes addresses in one exchange with the kernel, the last one first. Succeeds if the address or its interface
@@ -326,16 +333,22 @@ extension LinuxHost {
   /// - Returns: one result per placement, in order.
   public func remove(_ placements: [AddressPlacement]) -> [Result<Void, HostNetworkFailure>] {
     enablePromoteSecondaries(for: placements)
+    // An address of 0.11.6 would take the host's route to its network along, unless it gets today's flags first.
+    let inherited = placements.filter(networkRoutes.isInherited)
+    if !inherited.isEmpty { _ = route.exchange(additions(of: inherited, lease: .seconds(1))) }
     // In reverse order, because the first address is the network's primary one. Each time that the primary address is
     // removed, the kernel sets up all remaining ones again.
     let replies = route.exchange(placements.reversed().map { RouteRequest.remove($0) }).reversed()
-    return results(
+    let results = results(
       of: Array(replies), for: placements, accepting: [0, EADDRNOTAVAIL, ENODEV], KernelOperation.removeAddress)
+    changeNetworkRoutes(networkRoutes.release(successes(among: placements, results)))
+    return results
   }
 
   /// Changes routes in one exchange with the kernel.
   /// - Returns: an error for each route that could not be removed or installed. A missing route counts as removed.
   public func changeRoutes(removing old: [Route], installing new: [Route], lease: Duration?) -> [HostNetworkFailure] {
+    removeFormerVersions(of: old)
     let removals = old.reversed().map { RouteRequest.remove($0, on: interfaceIndex(of: $0)) }
     let additions = new.map { RouteRequest.add($0, on: interfaceIndex(of: $0), lifetime: lease) }
     let replies = route.exchange(removals + additions)
@@ -352,6 +365,17 @@ extension LinuxHost {
     return failures
   }
 
+  /// Removes these routes as 0.11.6 has installed them: with the kernel's default metric for IPv6. With `lease: off`,
+  /// they never expire.
+  private func removeFormerVersions(of routes: [Route]) {
+    let removals = routes.filter { $0.destination.family == .ipv6 && $0.metric == 0 }.map { current in
+      var former = current
+      former.metric = 1024
+      return RouteRequest.remove(former, on: interfaceIndex(of: former))
+    }
+    if !removals.isEmpty { _ = route.exchange(removals) }
+  }
+
   /// The replies to a removal that show that the route does not exist. With the last three, it cannot exist: its
   /// interface is missing, it is invalid, or the host has no IPv6.
   private static let absentRouteCodes = [0, ESRCH, ENOENT, ENODEV, EINVAL, EOPNOTSUPP]
@@ -364,19 +388,20 @@ extension LinuxHost {
 
   /// The requests that add these addresses, or renew their lease.
   private func additions(of placements: [AddressPlacement], lease: Duration?) -> [[UInt8]] {
-    let ownAddresses = (knownInterfaces ?? [:]).mapValues { interface in
-      interface.addresses.filter { !$0.isOurs }.map(\.address)
-    }
-    return placements.map { placement in
-      let virtual = placement.address
-      let hasRoute = ownAddresses[placement.interfaceIndex, default: []].contains { own in
-        guard own.ip != virtual.ip else { return false }
-        let covers = own.prefixLength <= virtual.prefixLength && own.network(contains: virtual.ip)
-        // DHCPv6 gives an address without a network, and the router's advertisements give the route.
-        let isFromDHCP = own.prefixLength == own.family.addressBits && virtual.network(contains: own.ip)
-        return covers || isFromDHCP
-      }
-      return RouteRequest.add(placement, lifetime: lease, addsRoute: !hasRoute)
+    placements.map { RouteRequest.add($0, lifetime: lease) }
+  }
+
+  /// Sends the requests of ``NetworkRoutes``. Errors are ignored, as the kernel ignores them for its own routes to an
+  /// address's network. Each renewal repeats the requests.
+  private func changeNetworkRoutes(_ requests: [[UInt8]]) {
+    if !requests.isEmpty { _ = route.exchange(requests) }
+  }
+
+  private func successes(
+    among placements: [AddressPlacement], _ results: [Result<Void, HostNetworkFailure>]
+  ) -> [AddressPlacement] {
+    zip(placements, results).compactMap { placement, result in
+      if case .success = result { placement } else { nil }
     }
   }
 

@@ -8,7 +8,7 @@ public struct Route: Sendable, Hashable {
   public var interface: String?
   /// The source address of this host's own packets.
   public var source: IPAddress?
-  /// The route's metric; 0 for the kernel's default.
+  /// The route's metric; 0 for the lowest one, which is 1 for IPv6.
   public var metric = 0
   public var table = Route.mainTable
 

@@ -114,7 +114,8 @@ extension Route {
         "The source address of this host's own packets. Default: the virtual IPv4 address in the gateway's network, if there is one."
       ),
       Key(
-        "metric", \.metric, .integer(0...Int(Int32.max)), example: "100", "The route with the lowest metric is used."),
+        "metric", \.metric, .integer(0...Int(Int32.max)), example: "100",
+        "The route with the lowest metric is used. Default: 0 for IPv4, and 1 for IPv6."),
       Key(
         "table", \.table, .integer(1...Int(Int32.max)), example: "100",
         "The routing table's number. Default: the main one."),

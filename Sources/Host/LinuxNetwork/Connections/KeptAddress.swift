@@ -27,7 +27,7 @@ struct KeptAddress {
   /// network managers remove rules that they do not know.
   func installation(lease: Duration) -> [[UInt8]] {
     [
-      RouteRequest.add(placement, lifetime: lease, mark: .kept, addsRoute: false),
+      RouteRequest.add(placement, lifetime: lease, mark: .kept),
       localRoute(RTM_NEWROUTE, NLM_F_CREATE | NLM_F_EXCL, in: Self.table), rule(RTM_NEWRULE, NLM_F_CREATE | NLM_F_EXCL),
     ]
   }

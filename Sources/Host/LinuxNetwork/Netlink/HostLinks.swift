@@ -16,6 +16,8 @@ public struct HostLink: Sendable, Hashable {
   public var master: Int?
   /// The link's settings as a bond; nil for other kinds of links.
   public var bond: Bond?
+  /// The routing table of the VRF that it belongs to.
+  var vrfTable: Int?
 
   /// How a bond notices that a port has failed. Linux, bonding.rst
   public struct Bond: Sendable, Hashable {
@@ -56,7 +58,13 @@ extension HostLink {
     let isParentInThisNamespace = attribute(IFLA_LINK_NETNSID) == nil
     if isParentInThisNamespace { parent = attribute(IFLA_LINK)?.number(UInt32.self).map(Int.init) }
     master = attribute(IFLA_MASTER)?.number(UInt32.self).map(Int.init)
-    guard let info = attribute(IFLA_LINKINFO), info[IFLA_INFO_KIND]?.text == "bond" else { return }
+    guard let info = attribute(IFLA_LINKINFO) else { return }
+    if interface.isInVRF {
+      vrfTable = info[IFLA_INFO_SLAVE_DATA]?[IFLA_VRF_PORT_TABLE]?.number(UInt32.self).map(Int.init)
+    } else if info[IFLA_INFO_KIND]?.text == "vrf" {
+      vrfTable = info[IFLA_INFO_DATA]?[IFLA_VRF_TABLE]?.number(UInt32.self).map(Int.init)
+    }
+    guard info[IFLA_INFO_KIND]?.text == "bond" else { return }
     func setting(_ type: Int) -> Duration { .milliseconds(info[IFLA_INFO_DATA]?[type]?.number(UInt32.self) ?? 0) }
     bond = Bond(
       carrierInterval: setting(IFLA_BOND_MIIMON), downDelay: setting(IFLA_BOND_DOWNDELAY),

@@ -9,8 +9,8 @@ import NetworkTypes
 /// shows. The attribute that is meant for this, IFA_PROTO, needs Linux 5.18, and survives another program's `replace`
 /// until 6.4.
 ///
-/// The metric has one effect. If an address is the only one in its network, the kernel's route to that network gets the
-/// metric, and so yields to other routes of the host.
+/// The metric has one effect. If an address is the only one in its network, the route to that network gets the metric,
+/// and so yields to other routes of the host.
 enum AddressMark: UInt32 {
   /// A virtual address that this node holds. 112 is VRRP's protocol number.
   case held = 112_112
@@ -31,22 +31,16 @@ enum RouteRequest {
   /// deprecated from the start. Clients can still connect to them, but this host does not use them as the source of its
   /// own connections, which would break when the address moves. (An IPv4 address is "secondary" if the interface
   /// already has one in the same network, with the same effect.)
-  /// - Parameters:
-  ///   - lifetime: the kernel removes the address after this time; nil for no limit.
-  ///   - addsRoute: whether an IPv6 address gets a route to its network. If the host has one already, the kernel may
-  ///     take that for the address's own, and replace it (`modify_prefix_route` in addrconf.c).
-  static func add(
-    _ placement: AddressPlacement, lifetime: Duration?, mark: AddressMark = .held, addsRoute: Bool
-  ) -> [UInt8] {
+  ///
+  /// The kernel adds no route to the network of an IPv6 address. See ``NetworkRoutes``.
+  /// - Parameter lifetime: the kernel removes the address after this time; nil for no limit.
+  static func add(_ placement: AddressPlacement, lifetime: Duration?, mark: AddressMark = .held) -> [UInt8] {
     withAddress(placement) { address in
       // Rounded down, because a lease that is too short is safe and one that is too long is not. At least 1, because 0
       // is not a valid lifetime.
       let seconds = lifetime.map { UInt32(clamping: max(1, $0.components.seconds)) } ?? endlessLifetime
       let isIPv6 = placement.address.family == .ipv6
-      if isIPv6 {
-        let routeFlag = addsRoute ? 0 : IFA_F_NOPREFIXROUTE
-        rtnl_addr_set_flags(address, UInt32(IFA_F_NODAD | routeFlag))
-      }
+      if isIPv6 { rtnl_addr_set_flags(address, UInt32(IFA_F_NODAD | IFA_F_NOPREFIXROUTE)) }
       if let label = placement.label { require(rtnl_addr_set_label(address, label)) }
       rtnl_addr_set_valid_lifetime(address, seconds)
       rtnl_addr_set_preferred_lifetime(address, isIPv6 ? 0 : seconds)
@@ -75,9 +69,11 @@ enum RouteRequest {
     }
   }
 
-  /// Removes a route, but only if it has vipd's ``routeProtocol``.
-  static func remove(_ route: Route, on interface: Int?) -> [UInt8] {
-    message(RTM_DELROUTE, 0, header(of: route)) { addAttributes(of: route, on: interface, to: $0) }
+  /// Removes a route, by default only if it has vipd's ``routeProtocol``.
+  static func remove(_ route: Route, on interface: Int?, ofAnyProtocol: Bool = false) -> [UInt8] {
+    var header = header(of: route)
+    if ofAnyProtocol { header.rtm_protocol = UInt8(RTPROT_UNSPEC) }
+    return message(RTM_DELROUTE, 0, header) { addAttributes(of: route, on: interface, to: $0) }
   }
 
   /// Turns on `promote_secondaries` for an interface, as systemd does for all. Without it, removing the first address
@@ -151,7 +147,9 @@ extension RouteRequest {
       require(nla_put(message, CInt(type.rawValue), CInt(address.bytes.count), address.bytes))
     }
     require(nla_put_u32(message, CInt(RTA_TABLE.rawValue), UInt32(route.table)))
-    require(nla_put_u32(message, CInt(RTA_PRIORITY.rawValue), UInt32(route.metric)))
+    // For IPv6, 0 would mean 1024, the metric of the host's own routes. The kernel merges routes of the same metric.
+    let minMetric = route.destination.family == .ipv6 ? 1 : 0
+    require(nla_put_u32(message, CInt(RTA_PRIORITY.rawValue), UInt32(max(route.metric, minMetric))))
     if let interface { require(nla_put_u32(message, CInt(RTA_OIF.rawValue), UInt32(interface))) }
   }
 
