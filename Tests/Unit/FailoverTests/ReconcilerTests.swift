@@ -188,6 +188,26 @@ struct ReconcilerTests {
     #expect(harness.kernel.calls == (isInstalled ? ["routes −0 +1"] : []))
   }
 
+  @Test(
+    "Only an IPv6 route with a source is replaced, and only after its address was lost",
+    arguments: [("2001:db8::9", 1), ("10.0.0.39", 0)])
+  func lostSource(source: String, removals: Int) {
+    var harness = Harness()
+    var route = Route(to: InterfaceAddress(host: ip(source)))
+    route.source = ip(source)
+    let place = AddressPlacement(address: InterfaceAddress(host: ip(source)), interfaceIndex: 1)
+    var desired = DesiredState()
+    desired.holdings = [DesiredState.Holding(vrid: vrid(39), places: [place], end: nil)]
+    desired.holdings[0].routes = [route, Route(to: route.destination)]
+    _ = harness.reconciler.reconcile(desired, on: &harness.kernel)
+    #expect(harness.kernel.calls.last == "routes −0 +2")
+    harness.see([])
+    for expected in [removals, 0] {
+      _ = harness.reconciler.reconcile(desired, on: &harness.kernel)
+      #expect(harness.kernel.calls.last == "routes −\(expected) +2")
+    }
+  }
+
   @Test("An interface that is gone does not prevent the other announcements")
   func missingInterface() {
     var harness = Harness([held(39)])

@@ -306,7 +306,10 @@ public struct Reconciler: Sendable {
       // The kernel expires routes on time, unlike addresses, so a route's lease can include the slack for late expiry.
       let lease = holding.end.flatMap { end in Self.lease(until: end + Timing.addressExpirySlack, at: kernel.now) }
       guard lease != nil || holding.end == nil else { continue }
-      let failures = kernel.changeRoutes(removing: [], installing: holding.routes, lease: lease)
+      // An IPv6 route outlives its source address, but loses the source. Adding the route again does not restore that.
+      let wasRepaired = report.outcomes[holding.vrid]?.repair != nil
+      let stale = wasRepaired ? holding.routes.filter { $0.source?.family == .ipv6 } : []
+      let failures = kernel.changeRoutes(removing: stale, installing: holding.routes, lease: lease)
       report.outcomes[holding.vrid, default: .init()].routeFailures = failures.map(\.description)
     }
   }
