@@ -15,6 +15,12 @@ extension Trait where Self == ConditionTrait {
   /// The test acts as another user.
   public static var needsRoot: Self { .enabled(if: geteuid() == 0, "not root (run it with sudo)") }
 
+  /// The test needs a capability that root does not have in a user namespace, such as to exceed net.core.wmem_max.
+  public static var needsHostRoot: Self {
+    let mapsAllUsers = SmallFile.text("/proc/self/uid_map")?.contains("\(UInt32.max)") ?? true
+    return .enabled(if: geteuid() == 0 && mapsAllUsers, "not the host's root (run it with sudo)")
+  }
+
   /// The test makes namespaces or mounts. Root is not enough for that in an ordinary container.
   public static var needsNamespaces: Self {
     let obstacle = namespaceObstacle ?? Tool.obstacle(toUsing: [.ip, .nft, .pgrep])

@@ -36,10 +36,7 @@ public final class EnvelopeSockets: @unchecked Sendable {
     datagrams = try families.map { family throws(HostNetworkFailure) in
       try UDPSocket(family, queueBytes: Self.queueBytes)
     }
-    // Datagrams to a dead member wait for its hardware address. They must not use up the room for the others.
-    for socket in [frames] + datagrams {
-      _ = setIntegerOption(socket.number, SOL_SOCKET, SO_SNDBUFFORCE, Self.queueBytes)
-    }
+    _ = setIntegerOption(frames.number, SOL_SOCKET, SO_SNDBUFFORCE, Self.queueBytes)
   }
 
   /// The descriptors that are readable when an envelope has arrived.
@@ -135,6 +132,7 @@ private final class UDPSocket: SocketDescriptor {
       subject: "UDP port \(EnvelopeTransport.udpPort)")
     try attach(.dropAll)
     enlargeReceiveQueue(of: number, to: queueBytes)
+    makeRoomForDeadPeers(on: number)
     let level = CInt(family == .ipv4 ? IPPROTO_IP : IPPROTO_IPV6)
     // In a tunnel with a small MTU, the datagram is fragmented.
     let options: [(name: String, option: CInt, value: CInt)] =

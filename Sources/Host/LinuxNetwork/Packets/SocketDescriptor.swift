@@ -165,3 +165,17 @@ func enlargeReceiveQueue(of descriptor: CInt, to bytes: CInt) {
     _ = setIntegerOption(descriptor, SOL_SOCKET, SO_RCVBUF, bytes)
   }
 }
+
+/// Keeps dead peers from using up the send buffer of an IP socket, which would block the packets to live peers.
+///
+/// A packet counts against its socket while it waits for ARP or Neighbor Discovery. The kernel keeps up to
+/// `unres_qlen_bytes` for each neighbor, which by default is as much as the whole buffer. arp(7)
+///
+/// The size is only a limit, and reserves no memory. In a user namespace, net.core.wmem_max caps it.
+func makeRoomForDeadPeers(on descriptor: CInt) {
+  // Enough for thousands of neighbors. The kernel calculates with four times this value, which must fit into an int.
+  let bytes: CInt = 256 << 20
+  if setIntegerOption(descriptor, SOL_SOCKET, SO_SNDBUFFORCE, bytes) != 0 {
+    _ = setIntegerOption(descriptor, SOL_SOCKET, SO_SNDBUF, bytes)
+  }
+}

@@ -27,6 +27,7 @@ final class VRRPSocket: SocketDescriptor {
     try attach(.dropAll)
     while readPacket() != nil {}
     enlargeReceiveQueue(of: number, to: queueBytes)
+    makeRoomForDeadPeers(on: number)
     try setOptions()
   }
 
