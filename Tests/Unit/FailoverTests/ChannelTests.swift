@@ -253,6 +253,40 @@ struct ChannelTests {
     #expect(harness.hosts[0].node?.members.listLinks(at: harness.now) == [], "although it goes on sending")
   }
 
+  /// What `n2` does when the file of `n1` stops naming it.
+  enum Separation: CaseIterable { case getsOtherRouter, keepsOldFile, keepsAddress }
+
+  @Test(
+    "A node that has left the file causes a warning only if it still names this node, or has its address",
+    arguments: Separation.allCases)
+  func separation(_ separation: Separation) throws {
+    var harness = Harness.pair()
+    var file = Harness.file(of: 2, among: [2])
+    if separation == .getsOtherRouter {
+      file.vrid = vrid(13)
+      file.families[0].addresses = [
+        VirtualAddress(try #require(InterfaceAddress("203.0.113.10/28")), interface: "eth1")
+      ]
+    }
+    harness.tell(0, .reconfigure([Harness.file(of: 1, among: [1])]))
+    if separation != .keepsOldFile { harness.tell(1, .reconfigure([file])) }
+
+    // The second check comes after the time that a rollout may take.
+    for seconds in [12, 60] {
+      harness.run(for: .seconds(seconds))
+      let nodes = harness.hosts.compactMap(\.node)
+      let causes = nodes.map { node in
+        node.routers.flatMap { $0.oneWayLinks(among: node.members, at: harness.now) }.map(\.cause)
+      }
+      #expect(harness.believes(0, 1))
+      if separation == .getsOtherRouter {
+        #expect(causes == [[], []])
+      } else {
+        #expect(causes[0] == [.configuration(of: "n1")])
+      }
+    }
+  }
+
   @Test("A host with the key that the file does not name gets answers, but does not move the address")
   func unknownHost() {
     var harness = Harness()

@@ -32,7 +32,7 @@ extension RouterController {
   public func oneWayLinks(among all: Members, at now: Instant) -> [OneWayLink] {
     guard role != .initialize, !isRemoved else { return [] }
     var links: [OneWayLink] = []
-    for index in all.indices where !all[index].isConfigured && !all[index].hasLeft && all[index].isAlive(at: now) {
+    for index in all.indices where all[index].isAlive(at: now) && all[index].isMissing(from: configuration) {
       links.append(OneWayLink(from: all[index].node, to: nodeName, cause: .configuration(of: nodeName)))
     }
     for member in members.states

@@ -5,6 +5,8 @@
 // *transport* is the way in which an envelope travels: in a UDP datagram, or in a raw Ethernet frame.
 
 import NetworkTypes
+import RouterTypes
+import VRRP
 
 /// The encrypted channel's record of a peer. The peer counts as a member once ``runsVipd`` is true.
 ///
@@ -62,8 +64,8 @@ public struct Member: Sendable {
   /// The member's wall clock time at this host's boot, since 1970. Tickets for the member are calculated from it, so
   /// they stay valid if this host's clock is changed.
   private(set) var clockAtOwnBoot: Duration?
-  /// Whether the member was removed, and its hellos show that it has left all virtual routers.
-  public private(set) var hasLeft = false
+  /// The member's virtual routers, according to its latest hello.
+  private var routers: [Hello.RouterReport] = []
   /// The source of the member's advertisements over IPv6 multicast.
   public private(set) var linkLocal: IPAddress?
   /// The networks on which the member would have virtual addresses.
@@ -134,6 +136,21 @@ public struct Member: Sendable {
     return lastHeardAt - confirmedAt > PeerTiming.gracePeriod
   }
 
+  /// Whether this node's configuration lacks the member, although the member lists this node as a peer, or competes for
+  /// the addresses of `router`. Two nodes without a common virtual router keep exchanging hellos, which is no mistake.
+  public func isMissing(from router: VirtualRouterConfiguration) -> Bool {
+    guard !isConfigured else { return false }
+    let addresses = router.addresses.map(\.ip).filter { !$0.isLinkLocal }.map(AddressDigest.init)
+    return routers.contains { report in
+      let hasLeft = removedAt != nil && !report.fitness.participates
+      // Reports leave out link-local addresses. If there are no others, the VRID alone names the virtual router.
+      let isSameRouter =
+        addresses.isEmpty
+        ? report.addresses.isEmpty && report.vrid == router.vrid : addresses.contains(where: report.addresses.contains)
+      return !hasLeft && (report.namesReceiver || isSameRouter)
+    }
+  }
+
   /// Stores what the member's latest hello says about the member.
   ///
   /// - Parameter wallClock: this host's wall clock when the hello was made, in seconds since 1970.
@@ -141,7 +158,7 @@ public struct Member: Sendable {
     runsVipd = true
     clockOffset = Int(hello.clock) - wallClock
     clockAtOwnBoot = .seconds(hello.clock) - made.sinceBoot
-    hasLeft = removedAt != nil && hello.routers.allSatisfy { !$0.fitness.participates }
+    routers = hello.routers
     linkLocal = hello.linkLocal
     signingKey = hello.signingKey
     paths.outgoing = hello.transports
