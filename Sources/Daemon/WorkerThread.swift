@@ -65,10 +65,10 @@ final class WorkerThread: TaskExecutor {
     try await withTaskExecutorPreference(self) { @Sendable () async throws(Failure) in try job() }
   }
 
-  /// Blocks until all earlier jobs are done.
-  func flush() {
+  /// Blocks until all earlier jobs are done, but not beyond the deadline.
+  func flush(until deadline: DispatchTime = .distantFuture) {
     let done = DispatchSemaphore(value: 0)
     submit { done.signal() }
-    done.wait()
+    _ = done.wait(timeout: deadline)
   }
 }

@@ -64,15 +64,21 @@ public final class ControlServer: Sendable {
     tcpListener.withLock { $0 = ControlListener(new.descriptor, name: new.name, tcpClients) }
   }
 
-  /// Stops the server: closes event streams, waits a moment for responses in progress, and removes the socket's file.
+  /// Closes the server, and ends its threads. NIO needs the shared thread pool for that, so a process that is about to
+  /// exit calls only ``close()``.
   func stop() async {
+    await close()
+    // Fails only if it was shut down before.
+    try? await group.shutdownGracefully()
+  }
+
+  /// Closes event streams, waits a moment for responses in progress, and removes the socket's file.
+  func close() async {
     socket.removeFile()
     // At the same time, because the port's thread may be busy.
     async let port: Void = close(tcpListener.withLock { $0 }, and: tcpClients)
     await close(unixListener, and: unixClients)
     await port
-    // Fails only if it was shut down before.
-    try? await group.shutdownGracefully()
   }
 
   private func close(_ listener: ControlListener?, and clients: ControlClients) async {

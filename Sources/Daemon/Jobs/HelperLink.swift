@@ -28,6 +28,8 @@ final class HelperLink: Sendable {
     var serial = 0
     var channel = Channel.disconnected
     var hasThread = false
+    /// The calls of `finish()` that wait for the thread's end.
+    var waiters: [CheckedContinuation<Void, Never>] = []
   }
 
   private struct Entry {
@@ -101,11 +103,13 @@ final class HelperLink: Sendable {
 
   /// Ends all jobs, and returns when the helper has ended.
   func finish() async {
-    state.withLock { state in
-      state.jobs = [:]
-      state.channel.finish()
+    await withCheckedContinuation { continuation in
+      state.withLock { state in
+        state.jobs = [:]
+        state.channel.finish()
+        if state.hasThread { state.waiters.append(continuation) } else { continuation.resume() }
+      }
     }
-    while state.withLock({ $0.hasThread }) { try? await Task.sleep(for: .milliseconds(2)) }
   }
 }
 
@@ -179,6 +183,9 @@ extension HelperLink {
   private func keepThreadIfNeeded() -> Bool {
     state.withLock { state in
       state.hasThread = !state.jobs.isEmpty
+      if !state.hasThread {
+        for waiter in exchange(&state.waiters, with: []) { waiter.resume() }
+      }
       return state.hasThread
     }
   }

@@ -78,9 +78,6 @@ public final class History: Sendable {
     }
   }
 
-  /// Returns when all entries are written.
-  func flush() { WorkerThread.writer.flush() }
-
   private func save(_ entries: [HistoryEntry], replacingFile: Bool) {
     guard let file else { return }
     WorkerThread.writer.submit { [report] in

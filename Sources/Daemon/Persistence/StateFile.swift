@@ -46,9 +46,6 @@ final class StateFile: StateStorage {
       completion(file.replace(with: Array("\(line)\n".utf8)))
     }
   }
-
-  /// Returns when everything is written.
-  func flush() { WorkerThread.writer.flush() }
 }
 
 /// Identifies the current boot of this host.

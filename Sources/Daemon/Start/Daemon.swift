@@ -55,7 +55,7 @@ public final class Daemon: Sendable {
   }
 
   private func reportingFailure(_ body: () throws -> Int32) -> Int32 {
-    defer { _ = BoundedWait.run(atMost: .milliseconds(500), blocking: LogOutput.shared.flush) }
+    defer { LogOutput.shared.flush(until: .now() + .milliseconds(500)) }
     do {
       return try body()
     } catch let failure as ConfigurationFailure {
@@ -78,18 +78,6 @@ public final class Daemon: Sendable {
     var control: ControlSocket
     var listen: ClusterConfiguration.Endpoint?
     var permissions: ControlPermissions
-    var stateFile: StateFile?
-
-    /// Waits until the state, the history, and the log are written, but not for a disk that hangs.
-    ///
-    /// - Returns: Whether they are written.
-    func finishWriting(within limit: DispatchTimeInterval) -> Bool {
-      BoundedWait.run(atMost: limit) { [stateFile, history = runningNode.history] in
-        stateFile?.flush()
-        history.flush()
-        LogOutput.shared.flush()
-      }
-    }
   }
 
   private func assemble() throws -> Parts {
@@ -147,7 +135,7 @@ public final class Daemon: Sendable {
     Descriptors.reserve()
     return Parts(
       lock: lock, runningNode: runningNode, signals: signals, control: control, listen: loaded.cluster.control.listen,
-      permissions: ControlPermissions(owner: identity.isService ? nil : identity.user), stateFile: stateFile)
+      permissions: ControlPermissions(owner: identity.isService ? nil : identity.user))
   }
 
   private func operate(_ parts: Parts) throws -> Int32 {
@@ -175,7 +163,7 @@ public final class Daemon: Sendable {
     parts.control.removeFile()
     let helpers = parts.runningNode.assumeIsolated { $0.helpers }
     BoundedWait.run(atMost: .milliseconds(1500)) { for helper in helpers { await helper.finish() } }
-    _ = parts.finishWriting(within: .milliseconds(2000))
+    finishWriting(within: .milliseconds(2000))
   }
 
   /// Cleans up with short time limits, because the addresses' leases are running out. The helpers are not ended: they
@@ -183,7 +171,14 @@ public final class Daemon: Sendable {
   private func finishForRestart(_ parts: Parts) {
     BoundedWait.run(atMost: .milliseconds(100)) { await self.stopControl() }
     parts.control.removeFile()
-    _ = parts.finishWriting(within: .milliseconds(100))
+    finishWriting(within: .milliseconds(100))
+  }
+
+  /// Waits until the state, the history, and the log are written, but not for a disk that hangs.
+  private func finishWriting(within limit: DispatchTimeInterval) {
+    let deadline = DispatchTime.now() + limit
+    WorkerThread.writer.flush(until: deadline)
+    LogOutput.shared.flush(until: deadline)
   }
 }
 
@@ -287,7 +282,7 @@ extension Daemon {
   }
 
   private func stopControl() async {
-    await server.withLock { $0.take() }?.stop()
+    await server.withLock { $0.take() }?.close()
   }
 
   /// Tries again for five minutes. The vipd before this one may still be stopping, for example in another container.

@@ -1,6 +1,7 @@
 // Logs to standard error without ever blocking the VRRP thread: a reader may stall, and so may the disk of a log file.
 // A separate thread writes the lines.
 
+import Dispatch
 import Glibc
 import Logging
 import Status
@@ -64,10 +65,10 @@ final class LogOutput: Sendable {
     }
   }
 
-  /// Returns when all messages are written.
-  func flush() {
+  /// Returns when all messages are written, and at the deadline at the latest.
+  func flush(until deadline: DispatchTime) {
     let thread = state.withLock { $0.thread }
-    thread?.flush()
+    thread?.flush(until: deadline)
   }
 
   private func messageWritten() {

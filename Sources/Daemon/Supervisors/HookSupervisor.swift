@@ -172,8 +172,11 @@ final class HookSupervisor {
       applyConfiguration(because: "this node has not participated since vipd started")
     }
     for helper in context.helpers.values { helper.sendHeartbeat() }
-    // Asks systemd for 5 more seconds to stop. That cannot go on forever, because each hook has its own time limit.
-    if context.isStopping { ServiceManager.notify("EXTEND_TIMEOUT_USEC=5000000") }
+    if context.isStopping {
+      failUnsentJobs()
+      // Asks systemd for 5 more seconds to stop. That cannot go on forever, because each hook has its own time limit.
+      ServiceManager.notify("EXTEND_TIMEOUT_USEC=5000000")
+    }
     for (name, job) in jobs where !job.progress.isRunning {
       let isRouterGone = job.target.role == .stop || routers[job.vrid]?.configuration.name != name
       let isOver = job.progress.isDone || context.isStopping || now - job.since > Self.maxRetryTime
@@ -181,6 +184,15 @@ final class HookSupervisor {
     }
     let isIdle = jobs.isEmpty && hasSentInitialRoles
     deadline = isIdle ? nil : now + Self.heartbeatInterval
+  }
+
+  /// Fails the jobs that no helper gets for lack of a thread. No time limit applies to them, so a stop would never end.
+  private func failUnsentJobs() {
+    for (name, job) in jobs {
+      for kind in job.helpers where !context.helper(kind).startThreadIfNeeded() {
+        record(.failed("the hooks did not run, because the host cannot create a thread"), of: name, from: kind)
+      }
+    }
   }
 
   // MARK: Results

@@ -244,7 +244,7 @@ struct HookTests {
     for number in 1...3500 { history.add(HistoryEntry(ControlEvent(kind: .transition, message: "\(number)"))) }
     #expect(history.log.transitions.count == 1000)
     #expect(history.log.transitions.first?.message == "2501" && history.log.transitions.last?.message == "3500")
-    history.flush()
+    WorkerThread.writer.flush()
     let size = try #require(SmallFile.text("\(directory)/history.jsonl")).utf8.count
     #expect(size < 2000 * 100, "the file does not grow without a limit")
     #expect(try open().log.transitions == history.log.transitions, "another daemon loads the same history")
@@ -262,7 +262,7 @@ struct HookTests {
     }
     let state = StateFile(file) { Issue.record("\($0)") }
     state.save(SavedState(meshServices: [])) { #expect($0 == nil) }
-    state.flush()
+    WorkerThread.writer.flush()
     #expect(file.append(Array(#"old":"text"}"#.utf8)) == nil)
     #expect(StateFile(file) { Issue.record("\($0)") }.load()?.meshServices == [])
   }

@@ -64,6 +64,27 @@ struct HostTroubleTests {
     }
   }
 
+  /// When the virtual router gets a hook.
+  enum HookStart: CaseIterable { case never, beforeTheLimit, atTheLimit }
+
+  @Test("While a host cannot create a thread, its vipd still stops", arguments: HookStart.allCases)
+  func stopAtThreadLimit(hook: HookStart) async throws {
+    let withHook = ClusterFile(more: ["notify: [{run: [/bin/true]}]"])
+    try await Cluster.with(hook == .beforeTheLimit ? withHook : ClusterFile()) { cluster in
+      try await cluster.holder(is: "n1")
+      let client = try await cluster.client()
+      try cluster["n1"].exhaustThreads()
+      // Idle threads of Swift's pool end after 5 s.
+      try await client.waitForAnswer(from: "n1", for: .seconds(8))
+      if hook == .atTheLimit {
+        try cluster.write(withHook)
+        try cluster.command("reload", on: "n1")
+      }
+      try await cluster.expectMove { try cluster.daemon("n1").terminate() }
+      #expect(try await cluster.daemon("n1").wait().isSuccess)
+    }
+  }
+
   @Test("vipd does not start with too few descriptors, and says how many it needs", arguments: [52, 127])
   func tooFewDescriptors(limit: Int) async throws {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 1), services: false, daemons: false) { cluster in
