@@ -152,7 +152,8 @@ struct DemotionTests {
       try await cluster.restart("n1")
       try await cluster.awaitStatus(on: "n1", saying: "WARNING", "n1: demoted, because", "n3, ready")
       try await cluster.wait(until: "n2 has tried the other nodes' ports") {
-        try cluster.router(on: "n2").reachability?.portSurvey == PortSurvey(openNodes: ["n3"], closedNodes: ["n1"])
+        let survey = PortSurvey(openNodes: ["n3"], closedNodes: ["n1"]).updated(liveNodes: ["n1"])
+        return try cluster.router(on: "n2").reachability?.portSurvey == survey
       }
       try await cluster.expectMove(from: "n2", to: "n3") { try cluster.testbed.killHost(cluster["n2"]) }
       try cluster["n1"].openInput()
