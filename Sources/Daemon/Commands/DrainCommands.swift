@@ -51,6 +51,16 @@ struct DrainCommands {
     return outcome
   }
 
+  /// What `resume` adds if it overrules the surveys; otherwise empty.
+  private var closedPortWarning: String {
+    for router in driver.node.routers {
+      guard case .closedPort(let port) = risks[router.vrid]?.standbys[context.name.rawValue] else { continue }
+      return "; it may now get the address, although no other node can connect to \(port) here "
+        + "(if clients cannot either, run `vipctl drain`)"
+    }
+    return ""
+  }
+
   nonisolated(nonsending) func resume() async throws(ControlFailure) -> String {
     let pinned = driver.node.routers.filter(\.participation.isPinned).map(\.configuration)
     let isDrained = drains.current != nil
@@ -59,7 +69,7 @@ struct DrainCommands {
     }.map(\.configuration)
     if !isDrained { monitor.change { $0.overruleClosedPorts() } }
     guard drains.current != nil || !pinned.isEmpty || !demoted.isEmpty else {
-      let outcome = "\(context.name) was not drained"
+      let outcome = "\(context.name) was not drained" + closedPortWarning
       guard let target = driver.checks.pinnedNode else { return outcome }
       return "\(outcome) (an admin has moved addresses to \(target): if the reason for that is gone, run this there)"
     }
@@ -75,7 +85,7 @@ struct DrainCommands {
     let receipt = drains.resume()
     let closed = driver.node.routers.filter { $0.participation.demotion != nil }.map(\.configuration)
     if !closed.isEmpty { effects.append("\(closed.names): it stays demoted until another node can connect to it") }
-    let outcome = effects.joined(separator: "; ")
+    let outcome = effects.joined(separator: "; ") + (isDrained ? "" : closedPortWarning)
     let warning = await saveWarning(receipt)
     guard warning.isEmpty else { throw ControlFailure(outcome + warning) }
     return outcome

@@ -20,6 +20,7 @@ struct AddressLocation {
   /// The healthy standbys whose port has been closed for a minute.
   let closedStandbys: [String]
   let isSuccessorClosed: Bool
+  let areHooksUnfinished: Bool
   let risks: HandoverRisks
 
   /// Creates a problem whose text begins with the address.
@@ -71,7 +72,8 @@ struct AddressLocator {
       successor: successor, checks: holderRole?.checks,
       outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false,
       closedStandbys: closedStandbys.filter(confirmedClosedPorts.contains).map(\.node),
-      isSuccessorClosed: closedStandbys.contains { $0.node == successor.node }, risks: risks)
+      isSuccessorClosed: closedStandbys.contains { $0.node == successor.node },
+      areHooksUnfinished: election.areHooksUnfinished, risks: risks)
   }
 
   /// The addresses without prefix lengths. Link-local ones are shown only if there are no others.

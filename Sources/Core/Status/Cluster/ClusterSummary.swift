@@ -165,6 +165,8 @@ public struct AddressSummary: Sendable, Hashable {
   /// Whether `vipctl move` keeps the addresses on the holder.
   public var isPinned: Bool
   public var movesLastHour: Int
+  /// Whether a hook is running or being retried on the holder. It may be what routes the clients there.
+  public var areHooksUnfinished: Bool = false
   /// Whether the successor's port is closed now. Only the headline needs this, so the JSON lacks it.
   var isSuccessorClosed = false
 
@@ -243,7 +245,7 @@ extension AddressSummary {
       virtualRouter: location.virtualRouter, addresses: location.addresses, holders: location.holders, since: tenure,
       successor: location.successor, state: state, checks: location.checks,
       outsideView: location.outsideView, isPinned: location.isPinned, movesLastHour: movesLastHour,
-      isSuccessorClosed: location.isSuccessorClosed)
+      areHooksUnfinished: location.areHooksUnfinished, isSuccessorClosed: location.isSuccessorClosed)
   }
 }
 

@@ -16,6 +16,7 @@ extension AddressSummary: Codable {
     var outsideView: OutsideView?
     var isPinned: Bool
     var movesLastHour: Int
+    @OmittedIfFalse var areHooksUnfinished: Bool = false
 
     enum CodingKeys: String, CodingKey {
       case addresses, holders, next, reason, state, checks
@@ -23,6 +24,7 @@ extension AddressSummary: Codable {
       case isNextUnknown = "next_unknown"
       case isPinned = "pinned"
       case movesLastHour = "moves_last_hour"
+      case areHooksUnfinished = "hooks_unfinished"
       case virtualRouter = "virtual_router"
       case since = "since_seconds"
       case isReady = "ready"
@@ -43,7 +45,8 @@ extension AddressSummary: Codable {
     self.init(
       virtualRouter: fields.virtualRouter, addresses: fields.addresses, holders: fields.holders, since: fields.since,
       successor: fields.successor, state: fields.state, checks: fields.checks,
-      outsideView: fields.outsideView, isPinned: fields.isPinned, movesLastHour: fields.movesLastHour)
+      outsideView: fields.outsideView, isPinned: fields.isPinned, movesLastHour: fields.movesLastHour,
+      areHooksUnfinished: fields.areHooksUnfinished)
   }
 
   /// - Throws: Only the encoder's own errors.
@@ -52,7 +55,7 @@ extension AddressSummary: Codable {
       virtualRouter: virtualRouter, addresses: addresses, holders: holders, since: since, next: successor.node,
       isReady: successor.isReady, reason: successor.reason, isNextUnknown: successor.isUnknown,
       state: state, checks: checks, outsideView: outsideView, isPinned: isPinned,
-      movesLastHour: movesLastHour)
+      movesLastHour: movesLastHour, areHooksUnfinished: areHooksUnfinished)
     try fields.encode(to: encoder)
   }
 }

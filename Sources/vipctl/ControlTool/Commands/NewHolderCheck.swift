@@ -7,6 +7,8 @@ import TextOutput
 struct NewHolderCheck {
   /// How long to wait for a holder's answer. A service may need a moment after its address has arrived.
   private static let timeout = Duration.seconds(8)
+  /// For how long the holder's hooks can extend that wait. A hook's default timeout is 30 s.
+  private static let maxHookTime: Duration = .seconds(35)
   private static let pollInterval = Duration.milliseconds(200)
 
   /// Why the command has not worked.
@@ -30,6 +32,7 @@ struct NewHolderCheck {
     let names = moved.filter { $0.outsideView != nil }.map(\.virtualRouter)
     guard !names.isEmpty else { return nil }
     var end = ContinuousClock.now + Self.timeout
+    let endOfHooks = ContinuousClock.now + Self.maxHookTime
     var knownDemotions = try await demotions(in: client.status().summary)
     var summary: ClusterSummary
     var addresses: [AddressSummary]
@@ -37,11 +40,13 @@ struct NewHolderCheck {
       try await Task.sleep(for: Self.pollInterval)
       summary = try await client.status().summary
       addresses = summary.addresses.filter { names.contains($0.virtualRouter) }
+      if .now < endOfHooks, addresses.contains(where: \.areHooksUnfinished) { end = .now + Self.timeout }
       for demotion in demotions(in: summary) where !knownDemotions.contains(demotion) {
         // The addresses leave a demoted node, so the results that follow are about another holder.
         guard acceptsAnyHolder else { throw CommandFailure(printable("\(demotion)")) }
         let stuck = addresses.filter { $0.holders == [demotion.node] && !$0.isReady && $0.state.isFailure }
         guard stuck.isEmpty else { return failure(of: stuck) }
+        Terminal.write(printable("\(demotion)") + "\n")
         knownDemotions.append(demotion)
         end = .now + Self.timeout
       }

@@ -68,6 +68,30 @@ struct RiskyHandoverTests {
     }
   }
 
+  @Test("A drain waits for the new holder's hook, which may open the way for clients")
+  func slowHook() async throws {
+    let file = ClusterFile(more: ["verify: {tcp: 80}", "notify: {run: [/bin/sleep, '15'], when: active}"])
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster["n2"].filterInput("tcp dport 80 drop")
+      let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain"])
+      try await Task.sleep(for: .seconds(11))
+      try cluster["n2"].openInput()
+      #expect(try await drain.wait().isSuccess, "\(drain.log)")
+      #expect(cluster["n2"].holds(Cluster.address))
+    }
+  }
+
+  @Test("`resume` on a closed standby says what it overrules")
+  func overruledSurvey() async throws {
+    let file = ClusterFile(trackers: ["proxy": "tcp: 80, timeout: 10s"], more: ["verify: {tcp: 80, failover: true}"])
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster["n2"].filterInput("iifname eth0 tcp dport 80 drop")
+      try await cluster.awaitStatus(on: "n1", saying: "n2: demoted, because no other node can connect to port 80")
+      let reply = try cluster.vipctl("resume", on: "n2").output
+      #expect(reply.contains("no longer demoted; it may now get the address, although no other node can connect"))
+    }
+  }
+
   @Test("A successor whose own IP packets are lost is refused")
   func muteStandby() async throws {
     try await Cluster.with(ClusterFile()) { cluster in
