@@ -41,6 +41,16 @@ struct StoredFormatTests {
     #expect(members.demotions == [VRID(rawValue: 39)!: Demotion(cause: cause)])
   }
 
+  @Test(
+    "Each kind of demotion keeps its name in the state file",
+    arguments: [
+      ("unreachable_holder", Demotion.Kind.unreachableHolder), ("closed_standby", .closedStandby),
+      ("expired", .expired),
+    ])
+  func demotion(name: String, kind: Demotion.Kind) throws {
+    try expect(Demotion(kind, cause: "closed"), isWrittenAs: #"{"cause":"closed","kind":"\#(name)"}"#)
+  }
+
   @Test("A state file with a pin")
   func pin() throws {
     #expect(read(try LastRelease.text("state-pinned.json")).state.members?.pinned?.map(\.rawValue) == [41])

@@ -70,6 +70,9 @@ struct ClosedStandbyTests {
       situation.holder.report.roles[0].reachability?.portSurvey?.liveClosedNodes = nil
       situation.other.report.roles[0].reachability?.portSurvey?.liveClosedNodes = nil
     },
+    Row("an earlier demotion has expired without a repair") {
+      $0.local.elections[0].demotion = Demotion(.expired, cause: "")
+    },
     Row("a database's address") { $0.local.elections[0].followsPrimary = true },
     Row("no `failover`") { $0.local.elections[0].failsOver = false },
   ]

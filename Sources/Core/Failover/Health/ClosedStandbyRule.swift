@@ -30,7 +30,7 @@ public struct ClosedStandbyRule: Sendable {
     public var isClosed: Bool = false
     /// Whether this node is a standby whose checks pass. Without a check, the service may run only on the holder.
     public var shouldServe: Bool = false
-    /// The kind of this node's demotion; nil if it has its full priority.
+    /// The kind of this node's demotion. One that has expired is not replaced, because an open port would then end it.
     public var demotion: Demotion.Kind?
 
     public init() {}

@@ -123,7 +123,7 @@ extension Participation {
     switch conditions.isStarted ? blocker : .stopped {
     case nil:
       guard let demotion else { return failures }
-      return (failures.map { "\($0), and it" } ?? nodeName) + " was demoted, because \(demotion.cause)"
+      return "\(nodeName) was demoted, because \(demotion.cause)" + (failures.map { "; \($0)" } ?? "")
     case .stopped: return "vipd on \(nodeName) was stopped"
     case .drained: return "an admin drained \(nodeName)"
     case .removed, .reconfigured: return "the cluster file of \(nodeName) changed"

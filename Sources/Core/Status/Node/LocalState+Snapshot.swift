@@ -41,7 +41,7 @@ extension StatusSnapshot {
       isMovePending: router.isMovePending,
       areHooksUnfinished: areHooksUnfinishedOnHolder(of: router),
       penalties: penalties(in: router),
-      demotion: router.participation.demotion,
+      demotion: router.participation.lastDemotion,
       missing: missingAddress(of: router))
   }
 
@@ -52,9 +52,12 @@ extension StatusSnapshot {
     }
   }
 
-  private func penalties(in router: RouterController) -> [String: UInt8] {
-    var penalties = [name: router.participation.fitness.penalty]
-    for member in router.members.states { penalties[member.node] = member.report.fitness.penalty }
+  private func penalties(in router: RouterController) -> [String: Int] {
+    func penalty(of fitness: Fitness) -> Int {
+      Int(fitness.penalty) - (fitness.isDemoted ? router.configuration.demotionStep ?? 0 : 0)
+    }
+    var penalties = [name: penalty(of: router.participation.fitness)]
+    for member in router.members.states { penalties[member.node] = penalty(of: member.report.fitness) }
     return penalties
   }
 

@@ -51,9 +51,9 @@ struct ElectionState: Sendable {
   var isMovePending = false
   /// Whether a hook is still running or being retried on the holder.
   var areHooksUnfinished = false
-  /// By how much faults have lowered each node's priority, by name.
-  var penalties: [String: UInt8] = [:]
-  /// Why this node is demoted; nil if it is not.
+  /// By how much faults other than a demotion have lowered each node's priority, by name.
+  var penalties: [String: Int] = [:]
+  /// This node's demotion, which may have expired.
   var demotion: Demotion?
   /// An address that this host lacks although this node is the holder.
   var missing: (address: InterfaceAddress, cause: String?)?
