@@ -334,6 +334,29 @@ struct EngineTrackerTests {
     #expect(try await firstReport(.docker(check)).isUp == false)
   }
 
+  @Test(
+    "docker with a container: if the list has no health, as Podman's, the container's details decide",
+    arguments: [
+      (200, #"{"State":{"Health":{"Status":"unhealthy"}}}"#, "web is not healthy here: Up (unhealthy)"),
+      (200, #"{"State":{"Health":{"Status":"starting"}}}"#, "web is not healthy here: Up (health: starting)"),
+      (200, #"{"State":{"Health":{"Status":"healthy"}}}"#, "web runs here: Up (healthy)"),
+      (200, #"{"State":{"Health":{"Status":""}}}"#, "web runs here: Up"),
+      (200, #"{"State":{}}"#, "web runs here: Up"), (403, "", "web runs here: Up"),
+    ])
+  func podman(status: Int, details: String, detail: String) async throws {
+    let directory = try TemporaryDirectory()
+    let list = #"[{"Id":"only-container","Names":["/web"],"State":"running","Status":"Up"}]"#
+    let server = try await engine(directory) { target in
+      if target == "/containers/only-container/json" { return .answer(status, details) }
+      return .answer(200, target.hasPrefix("/containers/json") ? list : "")
+    }
+    let check = ClusterConfiguration.DockerCheck(
+      socket: "\(directory.path)/\(Self.socket)", workload: .container("web"))
+    let report = try await firstReport(.docker(check))
+    #expect(report.detail == detail && report.isUp == detail.contains("runs here"))
+    try await server.close()
+  }
+
   // MARK: Swarm
 
   private static func info(_ state: String = "active", control: Bool = true, error: String = "") -> String {

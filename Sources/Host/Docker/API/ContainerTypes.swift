@@ -29,6 +29,16 @@ public struct Container: Decodable, Sendable, Identifiable {
 
   var hasHealthCheck: Bool { !isHealthy || status.contains("(healthy)") }
 
+  /// Adds the container's health to a status that lacks it, in Docker's words.
+  mutating func add(_ health: ContainerDetails.Health) {
+    switch health.status {
+    case "healthy": status += " (healthy)"
+    case "unhealthy": status += " (unhealthy)"
+    case "starting": status += " (health: starting)"
+    default: break
+    }
+  }
+
   func isNamed(_ name: String) -> Bool { names?.contains("/\(name)") == true }
 }
 
@@ -53,6 +63,12 @@ struct ContainerDetails: Decodable {
   struct State: Decodable {
     /// Why Docker could not start it; empty otherwise.
     var error: String?
+    var health: Health?
+  }
+
+  struct Health: Decodable {
+    /// starting, healthy, or unhealthy. Without a health check, it is missing, empty, or `none`.
+    var status: String?
   }
 }
 
