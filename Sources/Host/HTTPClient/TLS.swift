@@ -83,8 +83,9 @@ final class TLSSettings: @unchecked Sendable {
 
 /// A TLS session in a channel's pipeline. To later handlers, the channel becomes active at the end of the handshake.
 ///
-/// If the connection ends without a close_notify alert, the data may have been truncated (RFC 8446 §6.1), and this
-/// reports a failure.
+/// Many servers close without a close_notify alert (RFC 8446 §6.1), so its absence is no failure. The HTTP decoder
+/// still rejects an incomplete header, and a body that lacks bytes or its last chunk. A body without a length may be
+/// truncated unnoticed, which cannot make a request succeed: only its status, and a text that must be found, count.
 final class TLSHandler: ChannelDuplexHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
@@ -151,8 +152,7 @@ final class TLSHandler: ChannelDuplexHandler {
     switch state {
     case .handshake:
       context.fireErrorCaught(ConnectionFailure(tlsError: "the connection was closed during the handshake"))
-    case .established: context.fireErrorCaught(ConnectionFailure.endedEarly)
-    case .ended: break
+    case .established, .ended: break
     }
     state = .ended
     context.fireChannelInactive()

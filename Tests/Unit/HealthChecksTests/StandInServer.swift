@@ -29,6 +29,8 @@ final class StandInServer: Sendable {
     case rupture
     /// Sends the text as it is, and keeps the connection open.
     case raw(String, whenSent: @Sendable () -> Void = {}, whenClosed: @Sendable () -> Void = {})
+    /// Sends the text as it is, and closes the connection.
+    case rawAndClose(String)
   }
 
   private static let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
@@ -150,6 +152,10 @@ private final class Answerer: ChannelInboundHandler {
       context.channel.closeFuture.whenComplete { _ in whenClosed() }
       let encoder = try? context.pipeline.syncOperations.context(handlerType: HTTPResponseEncoder.self)
       encoder?.writeAndFlush(NIOAny(ByteBuffer(string: text))).whenSuccess(whenSent)
+    case .rawAndClose(let text):
+      let encoder = try? context.pipeline.syncOperations.context(handlerType: HTTPResponseEncoder.self)
+      encoder?.writeAndFlush(NIOAny(ByteBuffer(string: text)), promise: nil)
+      context.close(promise: nil)
     case .untilTheEnd(let body):
       context.write(wrapOutboundOut(.head(.init(version: .http1_0, status: .ok))), promise: nil)
       context.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(ByteBuffer(string: body)))), promise: nil)

@@ -154,21 +154,35 @@ struct TLSTests {
     try await server.close()
   }
 
-  @Test("A response that ends with the connection is complete only if the server announces the end")
-  func cutOff() async throws {
-    for isCutOff in [false, true] {
-      let settings = try TLSSettings(TLS_server_method())
-      try settings.use(certificates: known.path, key: known.key)
-      SSL_CTX_set_quiet_shutdown(settings.context, isCutOff ? 1 : 0)
-      let server = try await StandInServer(tls: settings) { _ in .untilTheEnd("well") }
-      if isCutOff {
-        let refusal = try await reason { try await ask(server.endpoint, for: nil) }
-        #expect(refusal == "the connection was closed before the response was complete")
-      } else {
-        #expect(try await ask(server.endpoint, for: nil).body == Array("well".utf8))
-      }
-      try await server.close()
-    }
+  /// A server that closes its connections with or without a close_notify alert.
+  private func closingServer(sendsAlert: Bool, _ reply: StandInServer.Reply) async throws -> StandInServer {
+    let settings = try TLSSettings(TLS_server_method())
+    try settings.use(certificates: known.path, key: known.key)
+    SSL_CTX_set_quiet_shutdown(settings.context, sendsAlert ? 0 : 1)
+    return try await StandInServer(tls: settings) { _ in reply }
+  }
+
+  @Test("A response without a length ends with the connection, also without close_notify", arguments: [true, false])
+  func withoutLength(sendsAlert: Bool) async throws {
+    let server = try await closingServer(sendsAlert: sendsAlert, .untilTheEnd("well"))
+    #expect(try await ask(server.endpoint, for: nil).body == Array("well".utf8))
+    #expect(try await firstReport(.http(check(server, verifies: false))).isUp == true)
+    #expect(try await firstReport(.http(check(server, verifies: false, body: "well done"))).isUp == false)
+    try await server.close()
+  }
+
+  @Test(
+    "A response that is cut off fails, with or without close_notify",
+    arguments: [true, false],
+    [
+      "", "HTTP/1.1 200 OK\r\nServer: x\r\n", "HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nhalf",
+      "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n",
+    ])
+  func cutOff(sendsAlert: Bool, response: String) async throws {
+    let server = try await closingServer(sendsAlert: sendsAlert, .rawAndClose(response))
+    let refusal = try await reason { try await ask(server.endpoint, for: nil) }
+    #expect(refusal == "the connection was closed before the response was complete")
+    try await server.close()
   }
 
   @Test("A weak key is rejected according to the system's settings, and accepted if verification is off")
