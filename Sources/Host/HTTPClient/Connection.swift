@@ -49,9 +49,18 @@ public struct ConnectionFailure: Error, Sendable, Hashable {
 
   public static let endedEarly = ConnectionFailure(
     reason: "the connection was closed before the response was complete")
-  public static let notHTTP = ConnectionFailure(reason: "the response is not HTTP")
-  public static let headerTooLarge = ConnectionFailure(reason: "the response's header is too large")
+  static let notHTTP = ConnectionFailure(reason: "the response is not HTTP")
+  static let headerTooLarge = ConnectionFailure(reason: "the response's header is too large")
+  static let invalidLineEnd: ConnectionFailure = ConnectionFailure(
+    reason: "the response has a line that does not end with CRLF, or an invalid Transfer-Encoding")
+  static let invalidHeaderLine: ConnectionFailure = ConnectionFailure(
+    reason: "the response has a header line that is folded, is malformed, or does not end with CRLF")
   public static let timeout = ConnectionFailure(reason: "timed out", code: ETIMEDOUT)
+
+  /// Whether the server has sent something that the HTTP decoder rejects.
+  public var isInvalidResponse: Bool {
+    [.notHTTP, .headerTooLarge, .invalidLineEnd, .invalidHeaderLine].contains(self)
+  }
 
   init(_ error: any Error) {
     switch error {
@@ -66,6 +75,10 @@ public struct ConnectionFailure: Error, Sendable, Hashable {
       }
     case HTTPParserError.invalidEOFState, ChannelError.ioOnClosedChannel, is CancellationError: self = .endedEarly
     case HTTPParserError.headerOverflow, is ByteToMessageDecoderError.PayloadTooLargeError: self = .headerTooLarge
+    // SwiftNIO has no lenient mode, and each of its errors covers several causes. `unknown` stands for llhttp's
+    // HPE_CR_EXPECTED and HPE_INVALID_TRANSFER_ENCODING.
+    case HTTPParserError.unknown: self = .invalidLineEnd
+    case HTTPParserError.invalidHeaderToken, HTTPParserError.invalidStatus: self = .invalidHeaderLine
     case is HTTPParserError: self = .notHTTP
     default: self.init(reason: "\(error)")
     }

@@ -26,6 +26,23 @@ import Testing
     try await server.close()
   }
 
+  @Test(
+    "A response that the decoder rejects fails the check with its cause",
+    arguments: [
+      ("HTTP/1.1 200 OK\nContent-Length: 2\n\nOK", "does not end with CRLF"),
+      ("HTTP/1.1 200\n\n", "does not end with CRLF"), (status + "A: b\n\n", "does not end with CRLF"),
+      (status + "\n", "does not end with CRLF"), (status + "A: b;\r\n c\r\n\r\n", "is folded"),
+      (status + "A b: c\r\n\r\n", "is malformed"),
+      (status + "Content-Length: 2\r\nTransfer-Encoding: chunked\r\n\r\n", "an invalid Transfer-Encoding"),
+      ("SSH-2.0-OpenSSH\r\n", "is not HTTP"), ("220 mail\n", "is not HTTP"),
+    ])
+  func invalidResponse(response: String, cause: String) async throws {
+    let server = try await StandInServer { _ in .raw(response) }
+    let report = try await firstReport(.http(.init(server.service)), timeout: .seconds(30))
+    #expect(report.isUp == false && report.detail.contains(cause), "\(report.detail)")
+    try await server.close()
+  }
+
   @Test("Large headers within NIO's limits, and a long body, are accepted")
   func largeResponse() async throws {
     let fields = String(repeating: "A: " + String(repeating: "x", count: 80_000) + "\r\n", count: 20)

@@ -31,7 +31,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
       case ETIMEDOUT?, EAGAIN?: .timeout(endpoint, timeout)
       case let code?: .unreachable(endpoint, code: code)
       case nil where failure == .endedEarly: .disconnected(endpoint)
-      case nil where failure == .notHTTP || failure == .headerTooLarge: .notVipd(endpoint, failure.reason)
+      case nil where failure.isInvalidResponse: .notVipd(endpoint, failure.reason)
       case nil: .failed(endpoint, failure.reason)
       }
   }
