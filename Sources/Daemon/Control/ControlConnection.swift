@@ -163,6 +163,7 @@ final class ControlConnection: ChannelInboundHandler {
     case .success(.index): send(.index(accepted: head.headers[canonicalForm: "accept"]))
     case .success(.status): sendReadout { .json(.ok, $0.status) }
     case .success(.health): sendReadout { .health($0.status) }
+    case .success(.clusterHealth): sendReadout { .clusterHealth($0.status.summary.level) }
     case .success(.metrics): sendReadout { .metrics($0.status) }
     case .success(.events): startStream(head)
     case .success(.history): sendReadout { .json(.ok, $0.history.record) }

@@ -10,6 +10,7 @@ import TextOutput
 enum ControlRoute: String, CaseIterable, Sendable {
   case index = "/"
   case health = "/healthz"
+  case clusterHealth = "/healthz/cluster"
   case metrics = "/metrics"
   case status = "/v1/status"
   case events = "/v1/events"
@@ -23,7 +24,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
   /// identifies the client.
   var isCommand: Bool {
     switch self {
-    case .index, .health, .metrics, .status, .events, .history: false
+    case .index, .health, .clusterHealth, .metrics, .status, .events, .history: false
     case .reload, .move, .drain, .resume: true
     }
   }
@@ -37,7 +38,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
 
   /// The route's line in the list of paths.
   fileprivate var indexLine: String {
-    let summaryColumn = 20
+    let summaryColumn = 23
     let methodAndPath = "\(isCommand ? "POST" : "GET ") \(rawValue)"
     let padding = String(repeating: " ", count: max(1, summaryColumn - methodAndPath.count))
     return methodAndPath + padding + summary + "\n"
@@ -47,6 +48,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
     switch self {
     case .index: "a live page of the cluster for browsers; this list for others"
     case .health: "200 while this node is healthy; otherwise 503 and the problems"
+    case .clusterHealth: "the cluster's level; 503 if it is critical, and otherwise 200"
     case .metrics: "Prometheus metrics"
     case .status: "the complete status of this node, as JSON"
     case .events: "events as they happen, as server-sent events"
@@ -88,7 +90,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
   /// rebinding). It cannot do that with an address, or with a name that has no domain. Monitoring systems use any name,
   /// and get little to read.
   func refusal(ofHost header: String?) -> ControlResponse? {
-    let isForMonitoring = self == .health || self == .metrics
+    let isForMonitoring = [.health, .clusterHealth, .metrics].contains(self)
     guard !isForMonitoring, let header else { return nil }
     let (host, isIPv6Address, _) = HostAndPort.split(header[...])
     let hasDomain = !isIPv6Address && host.contains(".") && IPAddress(host) == nil
@@ -156,6 +158,12 @@ struct ControlResponse: Sendable, Error {
     let health = status.health
     let lines = [health.isHealthy ? "healthy" : "unhealthy"] + health.problems.map(\.sentence)
     return text(health.isHealthy ? .ok : .serviceUnavailable, lines.joined(separator: "\n") + "\n")
+  }
+
+  /// Status 503 if the cluster's level is critical, otherwise 200. The body has only the level, because any web page
+  /// may be able to read it.
+  static func clusterHealth(_ level: ClusterSummary.Level) -> ControlResponse {
+    text(level == .critical ? .serviceUnavailable : .ok, level.rawValue + "\n")
   }
 
   static func metrics(_ status: NodeStatus) -> ControlResponse {

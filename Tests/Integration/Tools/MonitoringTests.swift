@@ -54,8 +54,9 @@ struct MonitoringTests {
     func line(_ start: String) throws -> String { String(try #require(lines.first { $0.hasPrefix(start) })) }
     let probes = [
       try line("vipctl probe").replacing("vipctl", with: Programs.beside("vipctl").shellWord),
-      try "/usr/lib/nagios/plugins/" + line("check_http"),
-      "curl -s '127.0.0.1:9115/probe?module=vipd&target=http://10.0.10.39:9112/v1/status' | grep '^probe_success 1'",
+      try "/usr/lib/nagios/plugins/" + line("check_http") + " -I 10.0.10.39",
+      "curl -s '127.0.0.1:9115/probe?module=vipd&hostname=www.example.com"
+        + "&target=http://10.0.10.39:9112/healthz/cluster' | grep '^probe_success 1'",
     ]
     let file = try ClusterFile(more: ["verify: {tcp: 80}"]).text(for: .lan()) + line("control:")
     try await Cluster.with(text: file) { cluster in

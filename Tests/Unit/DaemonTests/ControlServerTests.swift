@@ -94,6 +94,19 @@ import TextOutput
     }
   }
 
+  @Test(
+    "The cluster's health is only its level, under any host name",
+    arguments: [(ClusterSummary.Level.ok, 200), (.starting, 200), (.warning, 200), (.critical, 503)])
+  func clusterHealth(level: ClusterSummary.Level, status: Int) async throws {
+    try await withServer { server in
+      server.daemon.set { $0.summary.level = level }
+      let client = try await server.connect(.tcp)
+      client.send("GET /healthz/cluster HTTP/1.1\r\nHost: www.example.com:9112\r\nConnection: close\r\n\r\n")
+      let answer = try RawAnswer(await client.everything())
+      #expect(answer.status == status && answer.body == "\(level)\n")
+    }
+  }
+
   @Test("A browser gets the live page, which may run only its own script")
   func page() async throws {
     try await withServer { server in
@@ -132,7 +145,7 @@ import TextOutput
     }
   }
 
-  @Test(arguments: ["/", "/healthz", "/metrics", "/v1/status", "/v1/history", "/v1/events"])
+  @Test(arguments: ["/", "/healthz", "/healthz/cluster", "/metrics", "/v1/status", "/v1/history", "/v1/events"])
   func answersHeadWithoutABody(path: String) async throws {
     try await withServer { server in
       let answer = try await server.ask("HEAD", path)
