@@ -5,6 +5,9 @@ public typealias Hook = ClusterConfiguration.Program
 
 /// Why a script or a request has failed.
 public struct HookFailure: Error, Sendable, Hashable {
+  /// The limit for `Retry-After`. A wrong header must not stop the attempts for days.
+  public static let maxRetryAfter: Duration = .seconds(3600)
+
   /// What went wrong, in one line.
   public var cause: String
   /// The minimum time until the next attempt, if the server has asked for one.

@@ -154,7 +154,7 @@ extension Helper {
       let alert = try definitions.alert(digest)
       guard let message else { return }
       let call = AlertCall(alert, message: message, cluster: definitions.cluster)
-      tasks[id] = Task { report(await call.perform().map(Job.Result.failed) ?? .delivered) }
+      tasks[id] = Task { report(Job.Result(ofAlert: await call.perform())) }
     case .mesh:
       guard kind == .docker else { throw ControlFailure("it does not query Docker") }
       tasks[id] = Task { await RoutingMesh.watch { report(.mesh($0)) } }

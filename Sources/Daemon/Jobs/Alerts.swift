@@ -52,9 +52,9 @@ final class Alerts {
     helper.start(receiver.deliveryJobID, .alert(digest: receiver.digest, message)) { [monitor] result in
       // A helper would repeat the job later, with a message that is outdated by then.
       helper.end(receiver.deliveryJobID)
-      let failure: String? = if case .failed(let cause) = result { printable(cause) } else { nil }
+      let failure: String? = if case .failed(let cause, _) = result { printable(cause) } else { nil }
       monitor.change {
-        $0.alerts.finishDelivery(to: receiver, failure: failure, at: .now())
+        $0.alerts.finishDelivery(to: receiver, failure: failure, retryAfter: result.retryAfter, at: .now())
       } then: { hadFailed in
         if let failure {
           if !hadFailed { logger.warning("an alert failed, and is being retried: \(failure)") }

@@ -58,8 +58,9 @@ enum Job: Codable, Sendable {
     case delivered
     /// The services in the routing mesh; nil if the Swarm does not respond now.
     case mesh([MeshService]?)
-    /// The job has failed for this reason, and is tried again.
-    case failed(String)
+    /// The job has failed for this reason, and is tried again. Only an alert has `retryAfter`, the delay that its
+    /// receiver has asked for.
+    case failed(String, retryAfter: Duration? = nil)
 
     private enum CodingKeys: String, CodingKey {
       case tracker, attempt, portSurvey, followed, scriptFailed, hooks, delivered, mesh, failed
@@ -86,12 +87,23 @@ enum Job: Codable, Sendable {
 }
 
 extension Job.Result {
+  /// - Parameter failure: nil if the alert was delivered.
+  init(ofAlert failure: HookFailure?) {
+    self = failure.map { .failed($0.cause, retryAfter: $0.retryAfter) } ?? .delivered
+  }
+
+  /// The minimum time until the next attempt. It is limited, because a script may have taken control of the helper.
+  var retryAfter: Duration {
+    guard case .failed(_, let delay?) = self else { return .zero }
+    return min(max(delay, .zero), HookFailure.maxRetryAfter)
+  }
+
   /// Nil for the results of other jobs than ``Job/follow(_:)``.
   var hookProgress: HookProgress? {
     switch self {
     case .followed: .done
     case .scriptFailed(let warning): HookProgress(warning: warning)
-    case .failed(let failure): HookProgress(failure: failure)
+    case .failed(let failure, _): HookProgress(failure: failure)
     case .hooks(let progress): progress
     case .tracker, .attempt, .outageSurvey, .portSurvey, .delivered, .mesh: nil
     }

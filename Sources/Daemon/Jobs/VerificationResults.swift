@@ -68,7 +68,7 @@ final class VerificationResults: Sendable {
 
   func record(_ result: Job.Result, target: String, for name: String) {
     var result = result
-    if case .failed(let cause) = result {
+    if case .failed(let cause, _) = result {
       result = .attempt(.impossible(cause), outageSurvey: nil, failedAddresses: nil)
     }
     guard case .attempt(let attempt, let survey, let failedAddresses) = result else { return }

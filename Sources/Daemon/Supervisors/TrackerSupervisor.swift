@@ -304,7 +304,7 @@ extension TrackerReport {
       // A script may have taken control of the helper, so its numbers are limited.
       dynamicWeight = dynamicWeight.map { min(max($0, -254), 254) }
       lastCheckDuration = lastCheckDuration.map { min(max($0, .zero), .seconds(86_400)) }
-    case .failed(let cause):
+    case .failed(let cause, _):
       self.init(pending: tracker)
       isUp = false
       detail = cause

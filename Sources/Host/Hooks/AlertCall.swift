@@ -1,5 +1,6 @@
 import Configuration
 import HealthChecks
+import HookScheduling
 import Status
 import TextOutput
 
@@ -23,13 +24,13 @@ public struct AlertCall: Sendable {
   /// Makes one attempt. If the task is canceled, a script is killed.
   ///
   /// - Returns: Why the attempt has failed; nil if it has succeeded.
-  public func perform() async -> String? {
+  public func perform() async -> HookFailure? {
     if let request = alert.request {
-      return await Webhook(request, on: node, values: values).send(within: AlertRule.deliveryTimeout)?.cause
+      return await Webhook(request, on: node, values: values).send(within: AlertRule.deliveryTimeout)
     }
     let invocation = Invocation(alert.command, user: alert.user, environment: environment, input: [])
     let failure = await TrackerHost().run(invocation, timeout: AlertRule.deliveryTimeout)
-    return failure.map { cause in "\(alert.destination): \(cause)" }
+    return failure.map { cause in HookFailure("\(alert.destination): \(cause)") }
   }
 
   var environment: [String: String] {

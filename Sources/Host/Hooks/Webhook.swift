@@ -13,8 +13,6 @@ public struct Webhook: Sendable {
   private let request: ClusterConfiguration.Request
   private let values: [String: String]
 
-  /// The limit for `Retry-After`. A wrong header must not stop the attempts for days.
-  private static let maxRetryAfter = Duration.seconds(3600)
   /// The number of characters of a response that a message quotes.
   private static let maxQuotationLength = 120
   /// The length from which a part of the secret is hidden in a quotation.
@@ -130,7 +128,7 @@ public struct Webhook: Sendable {
   ///
   /// - Parameter now: time since 1970.
   static func retryDelay(inHeader text: String, at now: Duration) -> Duration? {
-    if let seconds = UInt32(text) { return min(.seconds(seconds), maxRetryAfter) }
+    if let seconds = UInt32(text) { return min(.seconds(seconds), HookFailure.maxRetryAfter) }
     let months = ["Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec"]
     let pattern = /\w+, (?<day>\d\d) (?<month>\w+) (?<year>\d{4}) (?<time>[\d:]{8}) GMT/
     guard let date = text.wholeMatch(of: pattern), let monthIndex = months.firstIndex(of: String(date.month)) else {
@@ -141,7 +139,7 @@ public struct Webhook: Sendable {
     guard let time = Duration(timestamp: "\(date.year)-\(paddedMonth)-\(date.day)T\(date.time).000Z") else {
       return nil
     }
-    return min(max(.zero, time - now), maxRetryAfter)
+    return min(max(.zero, time - now), HookFailure.maxRetryAfter)
   }
 }
 

@@ -16,7 +16,7 @@ struct OtherVersionTests {
     for job in ["new", "mesh"] { channel.send(JobMessage(id: job, serial: 1, content: [job: [:]])) }
     while failures.count < 2 {
       switch channel.receive(until: .now() + .seconds(30)) {
-      case .message(let message): if case .failed(let text)? = message.content { failures.append(text) }
+      case .message(let message): if case .failed(let text, _)? = message.content { failures.append(text) }
       case .heartbeat: continue
       case .unknown, .timeout, .closed: throw CancellationError()
       }

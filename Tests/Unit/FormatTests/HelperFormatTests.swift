@@ -75,6 +75,14 @@ struct HelperFormatTests {
     #expect(addresses?.map(\.description) == ["10.0.10.39", "10.0.10.40"])
   }
 
+  @Test("An alert's Retry-After reaches vipd, within its limits", arguments: [(120, 120), (-1, 0), (999_999, 3600)])
+  func retryAfter(sent: Int, received: Int) throws {
+    var failure = HookFailure("HTTP status 429")
+    failure.retryAfter = .seconds(sent)
+    let line = try JSON.line(Job.Result(ofAlert: failure))
+    #expect(try JSON.decode(Job.Result.self, from: line.utf8).retryAfter == .seconds(received))
+  }
+
   @Test("The digests of a cluster file and of its parts")
   func digests() throws {
     let outcome = try LastRelease.cluster("every-job")

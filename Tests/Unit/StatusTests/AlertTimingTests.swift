@@ -7,7 +7,11 @@ import Testing
 /// When alerts are sent, in virtual time. All times are in seconds.
 struct AlertTimingTests {
   enum State { case ok, starting, warning, otherWarning, critical }
-  enum Circumstance { case notSender, deliveryFails, deliveryHangs, stalled }
+  enum Circumstance: Equatable {
+    case notSender, deliveryFails, deliveryHangs, stalled
+    /// The receiver refuses the message, with this `Retry-After`.
+    case rateLimited(seconds: Int)
+  }
 
   /// A time in which the cluster has one state. Without a circumstance, this node is the sender, and can deliver.
   struct Span {
@@ -86,6 +90,14 @@ struct AlertTimingTests {
       "a failed message may have arrived, and is corrected",
       [Span(.ok, for: 20), Span(.warning, for: 20, .deliveryFails), Span(.ok, for: 30)],
       sends: [15: .ok, 35: .warning, 50: .ok]),
+    Row(
+      "Retry-After delays the retry, also that of a worse status, but no later message",
+      [Span(.ok, for: 20, .rateLimited(seconds: 120)), Span(.critical, for: 120), Span(.ok, for: 20)],
+      sends: [15: .ok, 135: .critical, 155: .ok]),
+    Row(
+      "a short Retry-After does not hasten the retry",
+      [Span(.ok, for: 20, .rateLimited(seconds: 2)), Span(.ok, for: 50)],
+      sends: [15: .ok, 30: .ok]),
     Row(
       "a former sender retries", [Span(.warning, for: 20, .deliveryFails), Span(.ok, for: 50, .notSender)],
       sends: [15: .warning, 30: .ok]),
@@ -184,7 +196,11 @@ struct AlertTimingTests {
         guard rule.evaluate(state, isSender: span.circumstance != .notSender, at: now) else { continue }
         attempts[second] = span.state
         if span.circumstance == .deliveryHangs { continue }
-        rule.finishDelivery(failure: span.circumstance == .deliveryFails ? "refused" : nil, at: now)
+        if case .rateLimited(let seconds) = span.circumstance {
+          rule.finishDelivery(failure: "too many requests", retryAfter: .seconds(seconds), at: now)
+        } else {
+          rule.finishDelivery(failure: span.circumstance == .deliveryFails ? "refused" : nil, at: now)
+        }
       }
     }
     return attempts

@@ -15,7 +15,8 @@ extension ClusterConfiguration.Program {
         .optional(
           Format(
             read: ClusterConfiguration.Request.alertKeys.read, write: ClusterConfiguration.Request.alertKeys.inline)),
-        example: #"{url: "https://ntfy.sh/my-cluster", body: "${status}"}"#, "Instead of a program: an HTTP request."),
+        example: #"{url: "https://ntfy.sh/my-cluster", body: "${status}"}"#,
+        "Instead of a program: an HTTP request. Its retries honor `Retry-After`."),
     ] + Key<Self>.forUser(\.user, of: "the program"),
     finish: { node, _ in try requireOneKind(in: node) })
 

@@ -23,6 +23,8 @@ public struct AlertRule: Sendable {
   private var trueSince: Instant?
   /// When the delivery in progress began; nil if there is none.
   private var deliveryBeganAt: Instant?
+  /// When the receiver's last `Retry-After` ends. No message is sent before, not even about an outage.
+  private var deferredUntil: Instant?
 
   /// Which status changes this node must still report to the receiver.
   private enum Duty {
@@ -59,7 +61,8 @@ public struct AlertRule: Sendable {
 
   /// Compares the present state with the one that was last sent.
   ///
-  /// - Returns: Whether the caller must send the present status now, and then call ``finishDelivery(failure:at:)``.
+  /// - Returns: Whether the caller must send the present status now, and then call
+  ///   ``finishDelivery(failure:retryAfter:at:)``.
   public mutating func evaluate(_ state: AlertState, isSender: Bool, at now: Instant) -> Bool {
     if let begin = deliveryBeganAt, now - begin >= AlertThrottle.usualWait {
       finishDelivery(failure: "its helper has reported no result", at: now)
@@ -69,6 +72,7 @@ public struct AlertRule: Sendable {
     updateDuty(given: state, isSender: isSender, isAfterGap: elapsed > AlertThrottle.maxStep, at: now)
     throttle.advance(by: elapsed, to: need(toReport: state, isSender: isSender), at: now)
 
+    if let deferredUntil, now < deferredUntil { return false }
     let hasWaited = throttle.hasWaited(at: now) || isRepetitionDue(at: now)
     guard hasWaited, state.level != .starting, deliveryBeganAt == nil else { return false }
 
@@ -81,8 +85,10 @@ public struct AlertRule: Sendable {
 
   /// Records the result of the delivery in progress.
   ///
-  /// - Parameter failure: why the delivery has failed; nil if it has succeeded.
-  public mutating func finishDelivery(failure: String?, at now: Instant) {
+  /// - Parameters:
+  ///   - failure: why the delivery has failed; nil if it has succeeded.
+  ///   - retryAfter: the minimum time until the next attempt, if the receiver has asked for one.
+  public mutating func finishDelivery(failure: String?, retryAfter: Duration = .zero, at now: Instant) {
     guard let begin = deliveryBeganAt.take() else { return }
     self.failure = failure
     if failure == nil {
@@ -91,6 +97,7 @@ public struct AlertRule: Sendable {
     } else {
       throttle.deliveryFailed(after: now - begin)
       lastEvaluation = now
+      deferredUntil = now + retryAfter
     }
   }
 

@@ -41,9 +41,11 @@ public struct AlertRules: Sendable {
   }
 
   /// - Returns: Whether the delivery before this one had failed.
-  public mutating func finishDelivery(to receiver: Receiver, failure: String?, at now: Instant) -> Bool {
+  public mutating func finishDelivery(to receiver: Receiver, failure: String?, retryAfter: Duration, at now: Instant)
+    -> Bool
+  {
     guard let index = entries.firstIndex(where: { $0.receiver == receiver }) else { return false }
-    defer { entries[index].rule.finishDelivery(failure: failure, at: now) }
+    defer { entries[index].rule.finishDelivery(failure: failure, retryAfter: retryAfter, at: now) }
     return entries[index].rule.failure != nil
   }
 

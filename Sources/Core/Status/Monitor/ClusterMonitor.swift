@@ -24,7 +24,7 @@ public struct ClusterMonitor: Sendable {
     case surveyOutages(Set<VRID>)
     /// Begin the port surveys again, because other nodes are alive now. These are tried once a second while they are closed.
     case surveyPorts(liveNodes: [String])
-    /// Answered by ``AlertRules/finishDelivery(to:failure:at:)``.
+    /// Answered by ``AlertRules/finishDelivery(to:failure:retryAfter:at:)``.
     case alert(AlertMessage, to: AlertRules.Receiver)
     case log(Message)
     case publish(ControlEvent)
