@@ -170,14 +170,16 @@ struct CloudTests {
       try cluster.command("drain", on: "n1")
       try await cluster.wait(until: "the mail has arrived, not \(relay.log)") {
         relay.log.contains(
-          /Subject: system-test: WARNING\n.*\n\nsystem-test: WARNING: n1 is drained. 10.0.10.39 is on n2/)
+          /Subject: system-test: WARNING\n(.+\n)+\nsystem-test: WARNING: n1 is drained. 10.0.10.39 is on n2/)
       }
+      #expect(relay.log.contains(/\nMessage-ID: <[0-9a-f-]{36}@example\.com>\n/), "\(relay.log)")
+      #expect(relay.log.contains("\nMIME-Version: 1.0\n"), "\(relay.log)")
     }
   }
 
-  @Test("DigitalOcean and ntfy: after a death, clients reach the other node")
-  func digitalOcean() async throws {
-    try await withCloud(["api.digitalocean.com", "ntfy.sh"]) { cluster, api in
+  @Test("A request and ntfy: after a death, clients reach the other node")
+  func death() async throws {
+    try await withCloud(["- http:", "ntfy.sh"]) { cluster, api in
       try cluster["router"].perform("rm /run/broken")
       try await waitForAnswers(from: "web1", in: cluster)
       try cluster.testbed.killHost(cluster["web1"])
