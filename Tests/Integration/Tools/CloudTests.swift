@@ -40,7 +40,8 @@ struct CloudTests {
                 print("slack", request["text"], flush=True)
                 return self.answer(200)
             if self.headers["Authorization"] != "Bearer s3cretToken": return self.answer(401)
-            server = request[{"/v1/floating_ips/4711/actions/assign": "server", "/v2/reserved_ips/203.0.113.9/actions": "droplet_id"}[self.path]] - 100
+            if self.path != "/v1/floating_ips/4711/actions/assign": return self.answer(404)
+            server = request["server"] - 100
             print("asked", server, flush=True)
             time.sleep(0.5)
             while os.path.exists(f"/run/slow-{server}"): time.sleep(0.05)
@@ -61,10 +62,10 @@ struct CloudTests {
 
   /// The cluster file of Clouds.md, with these entries under `notify`.
   private func file(with services: [String]) throws -> String {
-    let whole = try DocumentationPage.block(of: "Clouds.md", with: "api.hetzner.cloud")
+    let whole = try DocumentationPage.block(of: "Clouds.md", with: "cluster: web")
     let entries = try services.map { name in
       if let message = Self.chatMessages[name] { return "      - {http: {\(message)}, retry: false}\n" }
-      return try DocumentationPage.block(of: "Clouds.md", with: name).replacing(/(?s).*notify:\n/, with: "")
+      return try DocumentationPage.block(of: "Clouds.md", with: name)
     }
     return (whole.replacing(/(?s)notify:\n.*/, with: "timeout: 20s\n    notify:\n") + entries.joined())
       .replacing(#/https://[\w.]+/#, with: "http://10.0.3.1:8080").replacing("/etc/vipd", with: "/run")
@@ -97,11 +98,9 @@ struct CloudTests {
     }
   }
 
-  @Test(
-    "Hetzner and Slack: a failure is shown without the secrets, and a slow call that finishes after a move is corrected"
-  )
+  @Test("A request and Slack: a failure shows no secrets, and a slow call that ends after a move is corrected")
   func hetzner() async throws {
-    try await withCloud(["api.hetzner.cloud", "hooks.slack.com"]) { cluster, api in
+    try await withCloud(["- http:", "hooks.slack.com"]) { cluster, api in
       try await cluster.wait(until: "the other node knows of the failure") {
         try cluster.status("web2").summary.problems.contains { problem in
           problem.kind == .failedHook && problem.severity == .critical
