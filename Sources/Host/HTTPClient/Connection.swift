@@ -35,6 +35,7 @@ public struct ConnectionFailure: Error, Sendable, Hashable {
   public let reason: String
   /// `errno`, if a system call failed.
   public var code: CInt?
+  /// Whether TLS has failed in a way that wrong options of the client can explain.
   public private(set) var isTLSError = false
 
   public init(reason: String, code: CInt? = nil) {

@@ -67,7 +67,13 @@ final class TLSSettings: @unchecked Sendable {
       SSL_CTX_set_verify(context, SSL_VERIFY_NONE, nil)
       return
     }
-    SSL_CTX_set_verify(context, SSL_VERIFY_PEER, nil)
+    SSL_CTX_set_verify(context, SSL_VERIFY_PEER) { isAccepted, chain in
+      // OpenSSL stops at the first problem, and looks at the dates last. Expiry must not hide behind another problem.
+      guard isAccepted == 0, let certificate = X509_STORE_CTX_get0_cert(chain) else { return isAccepted }
+      let hasExpired = X509_cmp_current_time(X509_get0_notAfter(certificate)) < 0
+      if hasExpired { X509_STORE_CTX_set_error(chain, X509_V_ERR_CERT_HAS_EXPIRED) }
+      return isAccepted
+    }
     guard SSL_CTX_set_default_verify_paths(context) == 1 else { throw .tls() }
   }
 
@@ -254,6 +260,9 @@ extension ConnectionFailure {
       return ConnectionFailure(tlsError: reason ?? "the peer closed the session")
     case X509_V_ERR_HOSTNAME_MISMATCH, X509_V_ERR_IP_ADDRESS_MISMATCH:
       return ConnectionFailure(tlsError: "the certificate is not for \(peer ?? "this host")")
+    case X509_V_ERR_CERT_HAS_EXPIRED:
+      // Clients reject it too, so no option of the check is the cure.
+      return ConnectionFailure(reason: "TLS: the certificate is not accepted: certificate has expired")
     default:
       let reason = String(cString: X509_verify_cert_error_string(verdict))
       return ConnectionFailure(tlsError: "the certificate is not accepted: \(reason)")

@@ -49,7 +49,7 @@ struct TraefikTests {
     }
   }
 
-  @Test("If Traefik redirects /ping, the doctor's flag makes Traefik answer it")
+  @Test("If Traefik redirects /ping, the settings to which the doctor points make Traefik answer it")
   func redirectedPing() async throws {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       let node = testbed["n1"]
@@ -72,10 +72,13 @@ struct TraefikTests {
       try node.perform("'\(Programs.beside("vipctl"))' init \(options)")
 
       let traefik = try await start(adding: [], until: "301 Moved")
-      let flag = try #require(advice().first?.firstMatch(of: /keep the check, and start Traefik with (\S+);/)).1
+      let pointer = try #require(advice().first?.firstMatch(of: /under "(.*)" in the tutorial (\S+);/))
+      let page = try #require(DocumentationPage.all().first { $0.name == pointer.2 })
+      let section = try #require(page.text.split(separator: "\n#").first { $0.contains("# \(pointer.1)\n") })
+      let flags = section.matches(of: /\n +- (--\S+)/).map { String($0.1) }
       traefik.kill()
       traefik.waitBlocking()
-      _ = try await start(adding: [String(flag)], until: "200 OK")
+      _ = try await start(adding: flags, until: "200 OK")
       #expect(try advice().isEmpty)
     }
   }

@@ -10,7 +10,8 @@ import Testing
 @Suite("Checks of nginx's front page", .secondTier, .runsClusters, .printsDaemonLogs)
 struct FrontPageTests {
   private static let condition = "if the check fails on every node although clients are served"
-  private static let statusAdvice = "\(condition), set its `status` or `host`"
+  private static let statusAdvice = "\(condition), correct its `url` or `host`; add the code to `status` only if"
+  private static let loopbackAdvice: String = "\(condition), allow loopback"
   private static let tlsAdvice = "\(condition), set its `host` or `verify: false`"
 
   /// A pair whose nginx gives this answer to the check. The files /run/403 and /run/502 change it.
@@ -47,6 +48,7 @@ struct FrontPageTests {
   func crash(answer: String, scheme: String) async throws {
     try await withPair(answering: answer, scheme: scheme) { cluster in
       try await cluster.awaitStatus(on: "n1", saying: "OK, 10.0.10.39 is reachable from n2")
+      #expect(try doctor(on: "n1", of: cluster).contains("Check past a login") == (answer == "401"))
       try await cluster.expectMove { try cluster.n1.perform("pkill -KILL -x nginx") }
     }
   }
@@ -58,7 +60,7 @@ struct FrontPageTests {
       try await cluster.expectMove { try cluster.n1.perform("touch /run/\(status)") }
       try await cluster.awaitStatus(on: "n2", saying: "n1: http fails: HTTP status \(status)")
       #expect(try !cluster.vipctl("status", on: "n2").output.contains("`host`"))
-      #expect(try doctor(on: "n2", of: cluster).contains(Self.statusAdvice) == (status == 403))
+      #expect(try doctor(on: "n2", of: cluster).contains(Self.loopbackAdvice) == (status == 403))
     }
   }
 
@@ -90,7 +92,7 @@ struct FrontPageTests {
   @Test("If the check gets a 4xx status on every node, the advised `host` repairs it")
   func wrongSite() async throws {
     try await withPair(answering: "403") { cluster in
-      try await cluster.awaitStatus(on: "n1", saying: Self.statusAdvice)
+      try await cluster.awaitStatus(on: "n1", saying: Self.loopbackAdvice)
       try cluster.write(text: cluster.fileText.replacing(", status:", with: ", host: example.org, status:"))
       try await cluster.reloadAll()
       try await cluster.awaitStatus(on: "n1", saying: "OK, 10.0.10.39 is reachable from n2")
@@ -108,6 +110,7 @@ struct FrontPageTests {
     ),
     "fixed": ("url: 'http://127.0.0.1/fixed'", "with `host: example.org` beside `url`, and `verify: false` if"),
     "port": ("url: 'http://127.0.0.1/port'", "check https://127.0.0.1:8443/port instead, with `host: example.org`"),
+    "ping": ("url: 'http://127.0.0.1/ping'", "under \"If you already run Traefik\" in the tutorial"),
     "long": ("url: 'http://127.0.0.1/long'", nil),
     "with-www": ("url: 'http://127.0.0.1/www', host: Example.org", "http://127.0.0.1/www instead, with `host: www."),
     "without-www": ("url: 'http://127.0.0.1/fixed', host: 'www.example.org:80'", "with `host: example.org`"),

@@ -31,7 +31,8 @@ struct HTTPSTutorialTests {
       try pair.inject(.missingDocumentRoot, on: "web1")
       try await pair.start()
       try await pair.awaitResponse(from: "web2")
-      try await pair.reader.wait(for: "vipctl status", on: "web2", toSay: "web1: http fails: HTTP status 404")
+      try await pair.reader.wait(
+        for: "vipctl status", on: "web2", toSay: "web1: www.example.com fails: HTTP status 404")
 
       try pair.inject(.expiredCertificate, on: "web1")
       try pair.run("mv /var/www/gone \(NginxSites.documentRoot)", on: "web1")
@@ -40,7 +41,7 @@ struct HTTPSTutorialTests {
 
       // Clients are served, and `verify: false` would let the address return to the expired certificate.
       let finding = try #require(try pair.findings(on: "web1").first { $0.kind == .tracker })
-      #expect(finding.fix.advice?.hasPrefix(Self.condition) == true)
+      #expect(finding.fix.advice?.hasPrefix("repair what it checks") == true)
       #expect(try pair.run("\(finding.fix.commands[0]) || true", on: "web1").contains("certificate has expired"))
       try NginxSites.use(.valid, on: pair.testbed["web1"])
       try await pair.reader.wait(for: finding.fix.commands[0], on: "web1", toSay: "< HTTP/1.1 200")
@@ -73,7 +74,7 @@ struct HTTPSTutorialTests {
       try await pair.start(url: url)
       let warning = try #require(try pair.findings(on: "web1").first { $0.text.contains("redirect") })
       let cure = try #require(warning.fix.advice?.firstMatch(of: /check (\S+) instead, with `(.*?)`/))
-      try pair.edit(#"/^  http:/s|url: .*, status|url: "\#(cure.1)", \#(cure.2), status|"#)
+      try pair.edit(#"/{http:/s|url: .*, status|url: "\#(cure.1)", \#(cure.2), status|"#)
       try await pair.awaitOK()
       #expect(try !pair.findings(on: "web1").contains { $0.text.contains("redirect") })
       try pair.inject(.deadApplication, on: "web1")

@@ -147,6 +147,40 @@ struct InitTests {
     }
   }
 
+  @Test("A site's tracker has the site's name, if that is valid and free")
+  func trackerNames() async throws {
+    let longest = String(repeating: "a", count: 59) + ".test"
+    let sites = ["a.test", "b.test", "a.test", "a.test-2", "_a.test", longest, longest, "gateway", "null", "tcp"]
+    let checks = (sites.map { "http://\($0)/" } + ["tcp=80"]).flatMap { ["--check", $0] }
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let result = try initialize(Self.usual + checks, on: testbed["n1"])
+      try #require(result.status.isSuccess, "\(result)")
+      let text = try testbed["n1"].shell("cat /run/new/vipd.yaml")
+      let router = try Configuration.ClusterFile.parse(text: text, fileName: "f").get().virtualRouters[0]
+      #expect(
+        router.trackers.map(\.tracker.rawValue) == [
+          "a.test", "b.test", "a.test-2", "a.test-2-2", "http", longest, "http2", "gateway-2", "null", "tcp", "tcp2",
+        ])
+    }
+  }
+
+  @Test("The check of a site or a front page waits 5 s, and that of another local path 2 s")
+  func timeouts() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      for (url, seconds) in [
+        ("https://www.example.com/", 5), ("http://www.example.com/up", 5), ("http://127.0.0.1/?a=b", 5),
+        ("http://127.0.0.1:8404/healthz", 2),
+      ] {
+        let output = try initialize(Self.usual + ["--check", url], on: testbed["n1"]).output
+        let text = try testbed["n1"].shell("cat /run/new/vipd.yaml; rm -r /run/new")
+        let tracker = try Configuration.ClusterFile.parse(text: text, fileName: "f").get().trackers[0]
+        #expect(tracker.timeout == .seconds(seconds), "\(url)")
+        #expect(tracker.interval + tracker.timeout * 2 < .seconds(11), "a hung site must be replaced within 11 s")
+        #expect(output.matches(of: /waits? (\d) s/).map { Int($0.1) } == [seconds], "\(output)")
+      }
+    }
+  }
+
   @Test("On a node, check warns about a program that the node's own trackers certainly lack")
   func missingProgram() async throws {
     try await Testbed.with(.lan()) { testbed in
@@ -244,7 +278,7 @@ struct InitTests {
         let text = try testbed["n1"].shell("cat /run/new/vipd.yaml; rm -r /run/new")
         #expect(text.firstMatch(of: /\n +verify: \{(.*)\}/)?.1 == verify, "\(arguments)")
         #expect(output.contains(verify == nil ? "will not notice" : "ufw limit"), "\(output)")
-        #expect(text.contains("timeout: 2s") == text.contains("{http:"), "\(text)")
+        #expect(text.contains(/timeout: [25]s/) == text.contains("{http:"), "\(text)")
         #expect(!text.contains(/connections:|300ms/), "\(text)")
         let canKeepConnections = options.hasPrefix("--traefik") && nodes.contains(",")
         #expect(output.contains("`connections: keep` and `interval: 300ms`") == canKeepConnections, "\(output)")

@@ -82,6 +82,20 @@ struct ServiceTrackerTests {
     try await server.close()
   }
 
+  @Test(
+    "The advice for a rejected check begins with a cure that keeps the check meaningful, and fits into a report",
+    arguments: [(401, "see \"Check past a login\""), (403, "allow loopback"), (404, "correct its `url`"), (502, nil)]
+      as [(Int, String?)])
+  func advice(status: Int, cure: String?) async throws {
+    let server = try await StandInServer { _ in .answer(status, "") }
+    let advice = try await firstReport(.http(ClusterConfiguration.HTTPCheck(server.service))).advice
+    try await server.close()
+    guard let cure else { return #expect(advice == nil) }
+    let text = try #require(advice)
+    #expect(text.contains("although clients are served, \(cure)") && text.count <= 200, "\(text)")
+    #expect(text.hasSuffix("`status` only if your application itself sends it"))
+  }
+
   @Test("The text is found anywhere in a long response, also if it arrives in several parts")
   func longResponse() async throws {
     let filler = String(repeating: "0123456789abcdef", count: 20_000)

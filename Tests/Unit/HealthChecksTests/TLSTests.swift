@@ -79,7 +79,20 @@ struct TLSTests {
     let verified = try await firstReport(.http(check(server)))
     #expect(verified.isUp == false)
     #expect(verified.detail.hasSuffix("TLS: the certificate is not accepted: self-signed certificate"), "\(verified)")
+    #expect(verified.advice?.contains("`verify: false`") == true)
     #expect(try await firstReport(.http(check(server, verifies: false, body: "well"))).isUp == true)
+    try await server.close()
+  }
+
+  @Test("An expired certificate never gets the advice to turn verification off, even if it is also untrusted")
+  func expired() async throws {
+    let path = "\(directory.path)/expired.pem"
+    let command = "openssl x509 -in \(known.path) -signkey \(known.key) -days 0 -out \(path) 2>\(directory.path)/log"
+    try TestProcess("/bin/sh", ["-c", command]).wait()
+    let server = try await StandInServer(tls: (path, known.key)) { _ in .answer(200, "") }
+    let report = try await firstReport(.http(check(server)))
+    #expect(report.isUp == false && report.detail.hasSuffix("certificate has expired"), "\(report)")
+    #expect(report.advice == nil)
     try await server.close()
   }
 

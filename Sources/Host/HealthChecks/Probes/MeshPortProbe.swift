@@ -25,7 +25,7 @@ struct MeshPortProbe: Probe {
       }
       return CheckResult(
         first.verdict, "no task of \(service.name) answers through this node: \(first.detail)",
-        rejection: first.rejection)
+        rejection: first.rejection, httpStatus: first.httpStatus)
     }
   }
 }

@@ -47,17 +47,38 @@ struct HTTPProbe: PortProbe {
 extension ClusterConfiguration.HTTPCheck {
   /// The size of the longest error response that is quoted.
   private static let maxQuotedBytes = 200
+  /// RFC 9110 §15.5.2
+  private static let unauthorized: Int = 401
 
   fileprivate var endpoint: ServiceEndpoint { socket.map(ServiceEndpoint.unix) ?? service.endpoint }
 
-  /// Sends the request. If it passes only as a redirect to HTTPS, or to the same name with or without `www.`, returns
-  /// the redirect's URL. Nil if `status` lists only redirects.
+  /// A response that passes the check, although a proxy can send it without asking the application.
+  public enum BlindSpot: Sendable {
+    case redirect(to: ClusterConfiguration.HTTPCheck)
+    case login
+  }
+
+  /// Sends the request. Nil if the check fails, or if nothing suggests that the proxy has answered by itself.
+  public func blindSpot(within timeout: Duration) async -> BlindSpot? {
+    guard let response = try? await request(to: endpoint).ask(within: timeout),
+      result(for: response).verdict == .success
+    else { return nil }
+    return response.status == Self.unauthorized ? .login : redirectWithinSite(in: response).map(BlindSpot.redirect)
+  }
+
+  /// Sends the request, and returns whether the server asks for a login, whatever its certificate is.
+  public func meetsLogin(within timeout: Duration) async -> Bool {
+    var lenient = self
+    lenient.verifies = false
+    return (try? await lenient.request(to: endpoint).ask(within: timeout))?.status == Self.unauthorized
+  }
+
+  /// The URL of a redirect to HTTPS, or to the same name with or without `www.`. Nil if `status` lists only redirects.
   ///
   /// Such a redirect names the same page or the front page. One to a login names another page, or has a fragment.
-  public func redirectWithinSite(within timeout: Duration) async -> Self? {
+  private func redirectWithinSite(in response: HTTPResponse) -> Self? {
     let expectsRedirect = statuses.allSatisfy { $0.lowerBound >= 300 && $0.upperBound < 400 }
-    guard !expectsRedirect, let response = try? await request(to: endpoint).ask(within: timeout),
-      (300..<400).contains(response.status), result(for: response).verdict == .success,
+    guard !expectsRedirect, (300..<400).contains(response.status),
       let location = response.location, !location.contains("#"), let destination = Self(url: location),
       [target[...], target.prefix { $0 != "?" }, "/"].contains(destination.target[...])
     else { return nil }
@@ -86,9 +107,10 @@ extension ClusterConfiguration.HTTPCheck {
       let isOneLine =
         response.body.count < Self.maxQuotedBytes && response.body.split(separator: UInt8(ascii: "\n")).count == 1
       guard isWorthQuoting, isOneLine, let line = lastLine(of: response.body[...]) else {
-        return CheckResult(.failure, status, rejection: rejection)
+        return CheckResult(.failure, status, rejection: rejection, httpStatus: response.status)
       }
-      return CheckResult(.failure, "\(status): \(ProgramOutput.quoted(line))", rejection: rejection)
+      return CheckResult(
+        .failure, "\(status): \(ProgramOutput.quoted(line))", rejection: rejection, httpStatus: response.status)
     }
     guard response.containsText else {
       return CheckResult(.failure, "\(status), but the response does not contain \(ProgramOutput.quoted(body ?? ""))")

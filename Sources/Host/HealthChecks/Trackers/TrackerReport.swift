@@ -23,6 +23,8 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   public var benignCause: BenignCause?
   /// How the server has rejected the latest HTTP check; nil for all other results.
   public var rejection: Rejection?
+  /// The status with which the latest HTTP check has failed. Nil for other results, and from a helper of 0.11.6.
+  var httpStatus: Int?
   /// The number in a file, which is added to the priority while the tracker is up; nil for other trackers.
   public var dynamicWeight: Int?
   /// The end of a script's output, without control characters and cut like the detail, but longer; nil if there was
@@ -44,7 +46,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
 
   private enum CodingKeys: String, CodingKey {
     case name, kind, isUp, detail, isStopping, dynamicWeight, output, lastCheckDuration, lastCheckBegin
-    case successes, failures, checks, timeouts, verdict, rejection
+    case successes, failures, checks, timeouts, verdict, rejection, httpStatus
     // During an upgrade, the daemon and its helpers may differ in version, so no key may be renamed.
     case benignCause = "excuse"
   }
@@ -62,14 +64,6 @@ public struct TrackerReport: Codable, Sendable, Hashable {
     /// A status from 400 to 499. RFC 9110 §15.5
     case clientError
     case tlsError
-
-    /// Names the keys that may be wrong. The check must fail everywhere: a correct failover serves clients too.
-    public var advice: String {
-      switch self {
-      case .clientError: "if the check fails on every node although clients are served, set its `status` or `host`"
-      case .tlsError: "if the check fails on every node although clients are served, set its `host` or `verify: false`"
-      }
-    }
   }
 
   /// The report before the first check.
@@ -100,12 +94,15 @@ struct CheckResult: Sendable, Hashable {
   var benignCause: TrackerReport.BenignCause?
   /// See ``TrackerReport/rejection``.
   let rejection: TrackerReport.Rejection?
+  /// See ``TrackerReport/httpStatus``.
+  let httpStatus: Int?
 
   init(
     _ verdict: Verdict, _ detail: String, dynamicWeight: Int? = nil, output: String? = nil, isStopping: Bool = false,
-    rejection: TrackerReport.Rejection? = nil
+    rejection: TrackerReport.Rejection? = nil, httpStatus: Int? = nil
   ) {
     self.rejection = rejection
+    self.httpStatus = httpStatus
     self.isStopping = isStopping
     self.verdict = verdict
     self.detail = oneLine(detail)
@@ -115,6 +112,27 @@ struct CheckResult: Sendable, Hashable {
 }
 
 extension TrackerReport {
+  /// Where the guide has a `location` for nginx that reaches the application.
+  public static let loginAdvice: String = "see \"Check past a login\" in the guide HealthChecks.md"
+
+  /// What to change if the check itself is wrong; nil unless the server has rejected it. Other nodes get only the first
+  /// 200 characters.
+  ///
+  /// The check must fail everywhere: a correct failover serves clients too. `status` comes last, because a check that
+  /// accepts the proxy's own refusal passes while the application is dead.
+  public var advice: String? {
+    guard let rejection else { return nil }
+    let lastResort = "add the code to `status` only if your application itself sends it"
+    let cure =
+      switch (rejection, httpStatus) {
+      case (.tlsError, _): "set its `host` or `verify: false`"
+      case (.clientError, 401): "\(Self.loginAdvice); \(lastResort)"
+      case (.clientError, 403): "allow loopback in the web server, or correct the check's `host`; \(lastResort)"
+      case (.clientError, _): "correct its `url` or `host`; \(lastResort)"
+      }
+    return "if the check fails on every node although clients are served, \(cure)"
+  }
+
   /// Why the tracker is in its state. While `rise` counts, that is not the result of the last check alone.
   public func explanation(rise: Int) -> String {
     guard isUp == false, successes > 0 else { return detail }
@@ -132,6 +150,7 @@ extension TrackerReport {
     detail = result.detail
     output = result.output
     rejection = result.rejection
+    httpStatus = result.httpStatus
     isStopping = result.isStopping
     // Until `rise` checks have passed, the last failure is why the tracker is down.
     if result.verdict != .success || isUp == true { benignCause = result.benignCause }

@@ -2,6 +2,7 @@ import ArgumentParser
 import Configuration
 import Doctor
 import Glibc
+import HealthChecks
 import HostTools
 import NetworkTypes
 import SystemPackage
@@ -69,7 +70,8 @@ struct InitCommand: AsyncParsableCommand {
   func run() async throws {
     let file = try validFile()
     try writeFiles(file)
-    for paragraph in [siteNotes, verifyNotes(for: file), timingNotes(for: file)] where !paragraph.isEmpty {
+    let paragraphs = [siteNotes, await loginNotes(for: file), verifyNotes(for: file), timingNotes(for: file)]
+    for paragraph in paragraphs where !paragraph.isEmpty {
       Terminal.write("\n" + paragraph.joined(separator: "\n") + "\n")
     }
     Terminal.write(await remainingSteps(for: file.nodes))
@@ -133,6 +135,19 @@ struct InitCommand: AsyncParsableCommand {
     return names.isEmpty ? [] : ["Each node asks its own server for \(names.inWords).", limit]
   }
 
+  /// Sends each check of this host's own server once. A server that does not run yet is left to the doctor.
+  private func loginNotes(for file: StarterFile) async -> [String] {
+    var notes: [String] = []
+    for argument in check {
+      guard let url = argument.http?.url, let request = argument.request(family: file.address.family),
+        request.service.isLoopback, await request.meetsLogin(within: .seconds(5))
+      else { continue }
+      notes.append("\(url) asks for a login (HTTP status 401).")
+    }
+    let limit = "If a proxy such as nginx sends that prompt, the check cannot see the application behind it:"
+    return notes.isEmpty ? [] : notes + [limit, "\(TrackerReport.loginAdvice)."]
+  }
+
   /// These name no firewall rule for the port, because a rule for only the nodes would hide an outage from `verify`.
   private func verifyNotes(for file: StarterFile) -> [String] {
     guard let port = file.verifiedPort else {
@@ -158,8 +173,12 @@ struct InitCommand: AsyncParsableCommand {
   private func timingNotes(for file: StarterFile) -> [String] {
     guard file.nodes.count >= 2 else { return [] }
     var notes: [String] = []
-    if traefik != nil || check.contains(where: { $0.kind == "http" }) {
-      notes.append("HTTP checks wait 2 s for a response, so a hung service is replaced after about 4.5 s.")
+    if check.contains(where: \.requestsPage) {
+      notes.append("A site's check waits 5 s, to tolerate a crowd, so a hung site is replaced after 10 to 11 s.")
+    }
+    if traefik != nil || check.contains(where: { $0.kind == "http" && !$0.requestsPage }) {
+      let checks = notes.isEmpty ? "HTTP checks" : "The other HTTP checks"
+      notes.append("\(checks) wait 2 s for a response, so a hung service is replaced after about 4.5 s.")
     }
     if traefik != nil, !keepConnections {
       notes += [

@@ -15,6 +15,10 @@ struct StarterFile {
   /// With 1 s, a busy service can make the address flap. With 3 s, `verify` can demote a hung proxy before its check
   /// fails.
   fileprivate static let httpTimeout = "timeout: 2s"
+  /// A real page waits behind the visitors' requests. With 2 s, a crowd moves the address back and forth.
+  ///
+  /// A hung site is replaced after one interval, two timeouts, and the nodes' comparison, which stays below 11 s.
+  fileprivate static let pageTiming: String = "interval: 800ms, timeout: 5s"
 
   /// Two nodes cannot tell which of them has lost its IP connectivity, unless they check a third host.
   private static let gatewaySuggestion = [
@@ -145,14 +149,16 @@ struct StarterFile {
     return lastByte
   }
 
-  /// `http`, `http2`, `process`
+  /// `www.example.com`, `www.example.com-2`, `tcp`, `tcp2`
   private var trackerNames: [String] {
-    checks.indices.map { index in
-      let kind = checks[index].kind
-      let number = checks[...index].count { $0.kind == kind }
-      let name = kind == "docker" ? "dockerd" : kind
-      return number == 1 ? name : "\(name)\(number)"
+    var names: [String] = []
+    for check in checks {
+      var number = 1
+      // The comment for a pair suggests the name `gateway`.
+      while (names + ["gateway"]).contains(check.trackerName(number: number)) { number += 1 }
+      names.append(check.trackerName(number: number))
     }
+    return names.map(\.yaml)
   }
 }
 
@@ -206,16 +212,41 @@ struct CheckArgument {
     }
   }
 
+  /// Whether it requests a site or a front page, which visitors load too.
+  var requestsPage: Bool {
+    guard let http else { return false }
+    return http.service.siteName != nil || http.isFrontPage
+  }
+
+  /// The request that each node sends; nil for other kinds. `family` is that of the virtual address.
+  func request(family: IPFamily) -> ClusterConfiguration.HTTPCheck? {
+    guard var request = http, let site = request.service.siteName else { return http }
+    // A site's name resolves to the virtual address, where every node would check the holder.
+    request.service.host = family == .ipv4 ? "127.0.0.1" : "::1"
+    request.host = site
+    return request
+  }
+
+  /// The site's name if that is valid for a tracker, so that the status says which site fails. Otherwise the kind.
+  ///
+  /// - Parameter number: tells equal names apart, from 1.
+  fileprivate func trackerName(number: Int) -> String {
+    if let site = http?.service.siteName, let name = TrackerName(number == 1 ? site : "\(site)-\(number)") {
+      return name.rawValue
+    }
+    let name = kind == "docker" ? "dockerd" : kind
+    return number == 1 ? name : "\(name)\(number)"
+  }
+
   /// Its tracker in the cluster file, below its comments. `family` is that of the virtual address.
   fileprivate func lines(named name: String, family: IPFamily) -> [String] {
-    guard var http else { return ["  \(name): {\(kind): \(value)}"] }
+    guard let http, let url = request(family: family)?.url.yaml else { return ["  \(name): {\(kind): \(value)}"] }
     let options = HTTPOption.needed(for: http)
-    // A site's name resolves to the virtual address, where every node would check the holder.
-    if http.service.siteName != nil { http.service.host = family == .ipv4 ? "127.0.0.1" : "::1" }
+    let timing = requestsPage ? StarterFile.pageTiming : StarterFile.httpTimeout
     let settings = options.compactMap(\.setting).joined(separator: ", ")
-    let check = settings.isEmpty ? http.url.yaml : "{url: \(http.url.yaml), \(settings)}"
+    let check = settings.isEmpty ? url : "{url: \(url), \(settings)}"
     let comments = options.flatMap(\.comment).map { "  # \($0)" }
-    return comments + ["  \(name): {http: \(check), \(StarterFile.httpTimeout)}"]
+    return comments + ["  \(name): {http: \(check), \(timing)}"]
   }
 
   /// A program and its arguments, as a YAML list.
@@ -225,6 +256,10 @@ struct CheckArgument {
     let words = command.split(separator: " ").map { String($0).yaml }
     return "[\(words.joined(separator: ", "))]"
   }
+}
+
+extension ClusterConfiguration.HTTPCheck {
+  fileprivate var isFrontPage: Bool { target.prefix { $0 != "?" } == "/" }
 }
 
 /// A setting that an HTTP check needs, with a comment that gives its price. A default may need only the comment.
@@ -256,8 +291,9 @@ private struct HTTPOption {
   static func needed(for check: ClusterConfiguration.HTTPCheck) -> [HTTPOption] {
     let name = check.service.siteName
     var options = [name.map { HTTPOption(setting: "host: \($0.yaml)") } ?? defaultSite]
-    let path = check.target.prefix { $0 != "?" }
-    if path == "/" { options.append(name == nil ? defaultFrontPage : HTTPOption(setting: "status: [200-399, 401]")) }
+    if check.isFrontPage {
+      options.append(name == nil ? defaultFrontPage : HTTPOption(setting: "status: [200-399, 401]"))
+    }
     if check.isSecure, name != nil { options.append(validCertificate) }
     if check.isSecure, check.service.isLoopback { options.append(anyCertificate) }
     return options

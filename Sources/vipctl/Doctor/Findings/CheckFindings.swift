@@ -20,8 +20,10 @@ struct CheckFindings {
   func findings(after known: [Problem]) async -> [Problem] {
     if let problem = context.file.trustProblem { return hasChecksToTry ? [untrustedFileNote(because: problem)] : [] }
     let failures = context.status == nil ? await runChecks(after: known) : []
-    let failing = context.status?.trackers.filter { !$0.up }.map(\.name) ?? failures.compactMap(\.subject)
-    return failures + namesOfVirtualAddresses + (await redirects(except: failing))
+    // Right after vipd has started, a tracker is not up yet, but has not failed either.
+    let down = context.status?.trackers.filter { !$0.up && ($0.checks ?? 0) > 0 }
+    let failing = down?.map(\.name) ?? failures.compactMap(\.subject)
+    return failures + namesOfVirtualAddresses + (await blindSpots(except: failing))
   }
 
   private func runChecks(after known: [Problem]) async -> [Problem] {
@@ -59,19 +61,28 @@ struct CheckFindings {
     }
   }
 
-  /// A warning for each `http` check on loopback that gets a redirect instead of the site. From another host, such as a
-  /// gateway, a redirect proves enough. Failing checks are skipped, because they may hang.
-  private func redirects(except failing: [String]) async -> [Problem] {
+  /// A finding for each `http` check on loopback that gets a redirect or a login prompt instead of the site. From another
+  /// host, such as a gateway, either proves enough. Failing checks are skipped, because they may hang.
+  private func blindSpots(except failing: [String]) async -> [Problem] {
     var findings: [Problem] = []
     for tracker in context.trackers where !failing.contains(tracker.name.rawValue) {
-      guard case .http(let check) = tracker.kind, check.service.isLoopback,
-        let destination = await check.redirectWithinSite(within: tracker.timeout)
-      else { continue }
-      findings.append(
-        Problem(
-          .clusterFile, .warning, tracker.name.rawValue, seen: "the check passes on a redirect to \(destination.url)",
-          why: "it also passes while the site behind the redirect is down, so the address would not move",
-          advice: cure(for: check, sentTo: destination), fix: []))
+      guard case .http(let check) = tracker.kind, check.service.isLoopback else { continue }
+      switch await check.blindSpot(within: tracker.timeout) {
+      case .redirect(let destination):
+        findings.append(
+          Problem(
+            .clusterFile, .warning, tracker.name.rawValue, seen: "the check passes on a redirect to \(destination.url)",
+            why: "it also passes while the site behind the redirect is down, so the address would not move",
+            advice: cure(for: check, sentTo: destination), fix: []))
+      case .login:
+        // Only a note, because the application itself may have sent the prompt.
+        findings.append(
+          Problem(
+            .clusterFile, .note, tracker.name.rawValue, seen: "the check passes on a login prompt (HTTP status 401)",
+            why: "if a proxy sends that prompt, the check also passes while the application behind it is down",
+            advice: TrackerReport.loginAdvice, fix: []))
+      case nil: break
+      }
     }
     return findings
   }
@@ -86,7 +97,8 @@ struct CheckFindings {
     if check.statuses.contains(404...404) { advice += "; remove 404 from `status`" }
     if direct.service != check.service { advice += "; use port \(site.service.port) in the virtual router's `verify`" }
     guard check.target == "/ping" else { return advice }
-    return "if this is Traefik, keep the check, and start Traefik with --ping.entrypoint=web; otherwise, \(advice)"
+    let settings = "the settings under \"If you already run Traefik\" in the tutorial SwarmManagers.md"
+    return "if this is Traefik, keep the check, and give Traefik all of \(settings); otherwise, \(advice)"
   }
 
   /// Whether the doctor would run a check of a trusted file, or ask Docker about a check's container.
@@ -123,7 +135,7 @@ struct CheckFindings {
     return Problem(
       .tracker, .warning, tracker.name.rawValue, seen: "the check fails now: \(report.detail)",
       why: "this node would not take over from healthy nodes",
-      advice: DaemonFindings.trackerAdvice(for: tracker, adding: report.rejection?.advice ?? tracker.privilegeAdvice),
+      advice: DaemonFindings.trackerAdvice(for: tracker, adding: report.advice ?? tracker.privilegeAdvice),
       fix: tracker.commandsToExamine)
   }
 
