@@ -23,10 +23,20 @@ struct ScriptExecution: Sendable {
 
   /// Runs the script. If the task is cancelled, its process group is killed.
   func result() async -> CheckResult {
-    guard let user = script.user else { return await result(as: nil) }
+    guard let user = script.user else {
+      await blocking { waitForFiles() }
+      return await result(as: nil)
+    }
     let validated = await blocking { validate(for: user) }
     guard let refusal = validated.refusal else { return await result(as: validated.account) }
     return CheckResult(.failure, await blocking { addingCommaHint(to: refusal, of: script.command) })
+  }
+
+  /// Blocks while the program or its interpreter is on a share that hangs. Subprocess starts all programs on one
+  /// thread, so waiting in execve(2) would block all other scripts. Only opening a file always reaches its server.
+  private func waitForFiles() {
+    guard let interpreter = interpreterLine(of: script.command[0]).first else { return }
+    _ = SmallFile.head(interpreter)
   }
 
   /// Looks up the user, and finds out whether the script may run as that user. May block.
@@ -34,13 +44,18 @@ struct ScriptExecution: Sendable {
     let validation = ScriptValidation(script.command, user: user)
     let account = script.hasHelperGroups ? Account(named: user)?.inHelper : Account(named: user)
     if let refusal = validation.refusal(for: account) { return (account, refusal) }
-    guard let other = account, other.id != geteuid() else { return (account, nil) }
+    guard let other = account, other.id != geteuid() else {
+      waitForFiles()
+      return (account, nil)
+    }
     // setpriv would report a program that cannot start only as an exit status.
     return (other, validation.startProblem(for: other))
   }
 
   private func result(as account: Account?) async -> CheckResult {
     let program = script.command[0]
+    // A hook whose share has returned must not run for a role that is over.
+    guard !Task.isCancelled else { return CheckResult(.failure, "\(program.hidingArguments): not started in time") }
     var retriesLeft = Self.maxBusyRetries
     while true {
       do {

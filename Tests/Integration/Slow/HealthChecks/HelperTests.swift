@@ -172,6 +172,30 @@ struct HelperTests {
     }
   }
 
+  @Test(
+    "A script or an interpreter on a hung share blocks no other script",
+    arguments: ["/run/share/check", "/run/interpreted"])
+  func hungShare(program: String) async throws {
+    let file = ClusterFile(trackers: [
+      "share": "script: [\(program)]", "local": "script: [/usr/bin/test, '!', -e, /run/broken]",
+    ])
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      let node = cluster["n1"]
+      try node.install("#!/run/share/sh\n", as: "interpreted")
+      // A FUSE server that never responds.
+      let mount = "mount -i -t fuse -o fd=3,rootmode=40000,user_id=0,group_id=0,allow_other hung /run/share"
+      try node.spawn("sh", ["-ec", "mkdir /run/share; exec 3<>/dev/fuse; \(mount); exec sleep 600"])
+      try await eventually("it is mounted") { try node.run("grep", ["hung", "/proc/mounts"]).status.isSuccess }
+      try cluster.start("n1")
+      try await cluster.wait(until: "the share hangs") { try cluster.tracker("share", on: "n1").timeouts ?? 0 >= 2 }
+      try await cluster.wait(until: "the local script passes") { try cluster.tracker("local", on: "n1").up }
+      try node.perform("touch /run/broken")
+      try await cluster.wait(until: "the local script fails") {
+        try cluster.tracker("local", on: "n1").detail.hasPrefix("exit status 1")
+      }
+    }
+  }
+
   @Test("Without its launcher, vipd hands over and ends with an error, so that it is started again")
   func deadLauncher() async throws {
     let file = ClusterFile(trackers: ["service": "script: [/bin/true]"])
