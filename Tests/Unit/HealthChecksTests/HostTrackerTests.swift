@@ -181,6 +181,27 @@ struct HostTrackerTests {
     #expect(await other.check().verdict == .failure)
   }
 
+  @Test(
+    "unit: an alias leads to its unit, but no other link does",
+    arguments: [
+      ("alias", "db"), ("chain", "db"), ("short@1", "proxy@1"), ("one@1", "proxy@1"), ("db", nil), ("masked", nil),
+      ("linked", nil), ("replaced", nil), ("loop", nil), ("missing", nil),
+    ] as [(String, String?)])
+  func unitAlias(name: String, mainName: String?) throws {
+    let directory = try TemporaryDirectory()
+    let script = """
+      cd \(directory.path); mkdir etc lib opt
+      touch lib/db.service lib/proxy@.service opt/db.service etc/replaced.service
+      ln -s $PWD/lib/db.service etc/alias.service; ln -s ../etc/alias.service lib/chain.service
+      ln -s proxy@.service lib/short@.service; ln -s proxy@.service lib/one@1.service
+      ln -s /dev/null etc/masked.service; ln -s ../opt/db.service etc/linked.service
+      ln -s db.service lib/replaced.service; ln -s loop.service etc/loop.service
+      """
+    try TestProcess("/bin/sh", ["-ec", script]).wait()
+    let files = UnitFiles(directories: ["\(directory.path)/etc", "\(directory.path)/lib"])
+    #expect(files.mainName(ofAlias: "\(name).service") == mainName.map { "\($0).service" })
+  }
+
   @Test("process: found by a part of its command line")
   func commandLine() async throws {
     let mark = uniqueName()

@@ -4,17 +4,19 @@ import HostTools
 import NetworkTypes
 import Watches
 
-/// The tracker kind `unit`: does a systemd unit have a process? The unit's control group has the unit's name, and
-/// reports immediately when its last process ends. This works even if systemd does not respond.
+/// The tracker kind `unit`: does a systemd unit have a process? The unit's control group has the unit's main name,
+/// and reports immediately when its last process ends. This works even if systemd does not respond.
 struct UnitProbe: Probe {
   private let name: String
   private let groups: ControlGroups
+  private let files: UnitFiles
   /// The control group that was found last.
   private var group: String?
   private(set) var changes: ChangeWatch?
 
-  init(name: String, groups: ControlGroups = ControlGroups()) {
+  init(name: String, groups: ControlGroups = ControlGroups(), files: UnitFiles = UnitFiles()) {
     self.name = name
+    self.files = files
     self.groups = groups
   }
 
@@ -25,7 +27,7 @@ struct UnitProbe: Probe {
 
   mutating func check() async -> CheckResult {
     if !hasExistingGroup {
-      group = groups.path(of: name)
+      group = groups.path(of: name) ?? files.mainName(ofAlias: name).flatMap(groups.path)
       // Watch before reading, so that no change is missed. If the group cannot be watched, it is checked once per
       // interval.
       changes = group.flatMap { ChangeWatch.writes(to: groups.events(of: $0)) }
