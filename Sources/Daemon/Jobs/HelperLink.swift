@@ -44,7 +44,8 @@ final class HelperLink: Sendable {
     /// The timeout, if a silent helper would hide a failure.
     var activeTimeout: Duration? {
       switch message.content {
-      case .tracker(_, wasUp: true, _), .verify: timeout
+      case .tracker(_, wasUp: true, _): timeout ?? HelperWatch.maxResultAge
+      case .verify: timeout
       default: nil
       }
     }
@@ -131,7 +132,7 @@ extension HelperLink {
         handleStalls(&watch)
         if jobs.isEmpty { disconnect(&watch) }
       case .timeout:
-        watch.timerFired(at: .now())
+        watch.timerFired(at: .now(), cpuTime: channel.senderCPUTime)
         handleSilence(&watch)
       case .closed: disconnect(&watch, because: "it has exited")
       }

@@ -5,16 +5,26 @@ import NetworkTypes
 ///
 /// It adds up the intervals that it has waited, instead of comparing times: if the whole host is paused, the helper is
 /// not to blame.
+///
+/// A helper that hangs is replaced at once. One that is only slow is not, because on a busy host a new one would take
+/// even longer. Its checks fail after the same silence in both cases.
 struct HelperWatch {
   /// A helper sends a heartbeat this often. A helper that keeps exiting is started this often too.
   static let heartbeatInterval = Duration.seconds(1)
   /// After this time without a working helper, its jobs count as failed.
   static let maxOutage = Duration.seconds(10)
+  /// The silence after which the last result of a tracker without a timeout no longer counts.
+  static let maxResultAge: Duration = maxOutage + heartbeatInterval * 2
   /// A helper is replaced after this time without a heartbeat, unless a job needs that sooner.
   private static let maxSilence = Duration.seconds(5)
   /// A health check never fails for a shorter silence of its helper.
   private static let minCheckTimeout = Duration.seconds(3)
-  private static let maxStartTime = Duration.seconds(9)
+  /// How long a helper that is starting or slow may be silent. `WatchdogSec` in the helpers' units must not be less.
+  private static let maxDelay: Duration = .seconds(30)
+  /// A heartbeat that took this long shows that the helper is slow.
+  private static let slowHeartbeat: Duration = .seconds(2)
+  /// How long a helper counts as slow after the last sign of that.
+  private static let slowPeriod: Duration = .seconds(60)
   /// A helper that always exits sooner than this does not work.
   private static let minWorkingTime = Duration.seconds(2)
 
@@ -30,9 +40,13 @@ struct HelperWatch {
   private(set) var silence = Duration.zero
   /// For how long no helper has worked.
   private(set) var outage = Duration.zero
-  /// When ``timerFired(at:)`` is due.
+  /// When ``timerFired(at:cpuTime:)`` is due.
   private(set) var deadline: Instant
   private var lastStart: Instant
+  /// For how much longer the helper counts as slow.
+  private var remainingSlowPeriod: Duration = .zero
+  /// The helper's CPU time at the last timer of the present silence.
+  private var lastCPUTime: Duration?
 
   init(at now: Instant) {
     deadline = now
@@ -53,7 +67,8 @@ struct HelperWatch {
     let limit = shortestTimeout.map { max($0, Self.minCheckTimeout) - Self.heartbeatInterval } ?? Self.maxSilence
     return switch phase {
     case .absent: false
-    case .starting(let time): time >= Self.maxStartTime
+    case .starting(let time): time >= Self.maxDelay
+    case .running where remainingSlowPeriod > .zero: silence >= Self.maxDelay
     case .running: silence >= min(limit, Self.maxSilence)
     }
   }
@@ -70,13 +85,20 @@ struct HelperWatch {
   }
 
   mutating func heartbeatArrived(at now: Instant) {
+    let delay: Duration = if case .starting(let time) = phase { time } else { silence }
+    let isLate: Bool = delay >= Self.slowHeartbeat
+    remainingSlowPeriod = isLate ? Self.slowPeriod : max(.zero, remainingSlowPeriod - Self.heartbeatInterval)
+    lastCPUTime = nil
     phase = .running
     silence = .zero
     if now - lastStart >= Self.minWorkingTime { outage = .zero }
     deadline = now + Self.heartbeatInterval
   }
 
-  mutating func timerFired(at now: Instant) {
+  /// - Parameter cpuTime: what the helper has used so far; nil if that is unknown.
+  mutating func timerFired(at now: Instant, cpuTime: Duration? = nil) {
+    if let cpuTime, let lastCPUTime, cpuTime > lastCPUTime { remainingSlowPeriod = Self.slowPeriod }
+    lastCPUTime = cpuTime
     silence += Self.heartbeatInterval
     outage += Self.heartbeatInterval
     if case .starting(let time) = phase { phase = .starting(time + Self.heartbeatInterval) }

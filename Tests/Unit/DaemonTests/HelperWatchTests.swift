@@ -33,6 +33,36 @@ struct HelperWatchTests {
     #expect(watch.outage == .seconds(12))
   }
 
+  /// The seconds of silence until the helper is replaced, if it uses this much CPU time in each.
+  private func patience(of watch: HelperWatch, using cpuTime: Duration = .zero) -> Int? {
+    var watch = watch
+    return (1...100).first { second in
+      watch.timerFired(at: watch.deadline, cpuTime: .seconds(1) + cpuTime * second)
+      return watch.mustReplace(shortestTimeout: .seconds(3))
+    }
+  }
+
+  @Test("A helper that is starting or uses CPU time gets 30 s, and one that stands still does not")
+  func progress() {
+    var watch = HelperWatch(at: begin)
+    watch.started(at: begin)
+    #expect(patience(of: watch) == 30)
+    watch.heartbeatArrived(at: begin)
+    #expect(patience(of: watch, using: .microseconds(1)) == 30)
+    #expect(patience(of: watch) == 2)
+  }
+
+  @Test("After a slow start, a helper gets 30 s, until it has been punctual for a minute")
+  func slowStart() {
+    var watch = HelperWatch(at: begin)
+    watch.started(at: begin)
+    for _ in 0..<4 { watch.timerFired(at: watch.deadline) }
+    for _ in 0..<60 { watch.heartbeatArrived(at: watch.deadline) }
+    #expect(patience(of: watch) == 30)
+    watch.heartbeatArrived(at: watch.deadline)
+    #expect(patience(of: watch) == 2)
+  }
+
   @Test("A silent helper is replaced before its check fails", arguments: [(1, 2, 3), (4, 3, 4), (20, 5, 20)])
   func timeouts(timeout: Int, replacedAfter: Int, failedAfter: Int) {
     var watch = HelperWatch(at: begin)
