@@ -149,7 +149,7 @@ extension RunningTracker {
     status.elsewhere = report.isUp == false && report.benignCause == .elsewhere
     status.lacksQuorum = report.isUp == false && report.benignCause == .noQuorum
     status.detail = report.explanation(rise: check.rise)
-    status.advice = report.advice
+    status.advice = report.isHelperFault ? HelperKind.faultAdvice : report.advice
     status.duration = report.lastCheckDuration
     status.output = report.output
     status.streak = max(report.successes, report.failures)

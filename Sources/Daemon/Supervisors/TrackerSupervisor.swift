@@ -126,7 +126,7 @@ final class TrackerSupervisor {
       let report = tracker.lastReport
       if report?.isUp == true { return "tracker \(name) passes" }
       var detail = report?.detail ?? "it has no result"
-      if let advice = tracker.check.privilegeAdvice { detail += " (\(advice))" }
+      if report?.isHelperFault != true, let advice = tracker.check.privilegeAdvice { detail += " (\(advice))" }
       let isExpected = isDrained || tracker.check.isPrimary || report?.benignCause == .elsewhere
       let wasUp = running[name]?.lastReport?.isUp
       if isExpected, wasUp != true { return "tracker \(name) does not pass on this node: \(detail)" }
@@ -307,6 +307,7 @@ extension TrackerReport {
     case .failed(let cause, _):
       self.init(pending: tracker)
       isUp = false
+      isHelperFault = true
       detail = cause
     case .attempt, .outageSurvey, .portSurvey, .delivered, .followed, .scriptFailed, .hooks, .mesh:
       return nil

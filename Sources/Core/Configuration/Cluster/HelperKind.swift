@@ -12,6 +12,9 @@ public enum HelperKind: String, Sendable, Codable, CaseIterable {
   /// tokens.
   case requests
 
+  /// The advice for a health check that has failed only because its helper could not run it.
+  public static let faultAdvice: String = "vipd's helper could not run the check, so the service itself may be working"
+
   /// The name of its process and of its systemd unit.
   public var name: String { "vipd-\(rawValue)" }
 

@@ -25,6 +25,8 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   public var rejection: Rejection?
   /// The status with which the latest HTTP check has failed. Nil for other results, and from a helper of 0.11.6.
   var httpStatus: Int?
+  /// Whether the check could not run, so that nothing is known about the service. Only vipd sets it, never a helper.
+  public var isHelperFault: Bool = false
   /// The number in a file, which is added to the priority while the tracker is up; nil for other trackers.
   public var dynamicWeight: Int?
   /// The end of a script's output, without control characters and cut like the detail, but longer; nil if there was

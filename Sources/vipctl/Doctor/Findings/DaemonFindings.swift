@@ -59,7 +59,10 @@ struct DaemonFindings: Sendable {
     if isErrorOfThisHost(problem) { finding.severity = .error }
     finding.consequence = problem.kind.consequence
     finding.fix.commands = commands(for: problem)
-    if problem.kind == .tracker {
+    if problem.kind == .tracker, reportedAdvice(for: problem) == HelperKind.faultAdvice {
+      finding.fix.advice = HelperKind.faultAdvice
+      finding.fix.commands = KeyLocation.isInImage ? [] : ["journalctl --unit 'vipd*' --lines 20"]
+    } else if problem.kind == .tracker {
       let keyAdvice = reportedAdvice(for: problem) ?? tracker(of: problem)?.privilegeAdvice
       finding.fix.advice = Self.trackerAdvice(for: tracker(of: problem), adding: keyAdvice)
     }

@@ -131,6 +131,8 @@ struct HelperTests {
       try await cluster.holder(is: "n2")
       #expect(.now - begin >= .seconds(10))
       #expect(try cluster.tracker("here", on: "n1").detail.hasPrefix("the process vipd-checks does not answer"))
+      let finding = try cluster.doctor.examine("n1", ["--listen", "0"]).findings.first { $0.subject == "here" }
+      #expect(finding?.fix.advice == "vipd's helper could not run the check, so the service itself may be working")
       try node.perform("pkill -CONT -x vipd-launcher")
       try await cluster.allNodesAreHealthy()
     }
