@@ -67,7 +67,7 @@ extension BootedHostsTests {
     install -o nobody good foreign
     install good /root
     install good /home
-    ln -s /home/good link
+    ln -s /root/good link
     touch /root/.my.cnf
     chmod 600 /run/engine.sock
     # Docker's client uses this version if the engine names none.
@@ -94,15 +94,15 @@ extension BootedHostsTests {
     .init("bare", "[/opt/bare]", .cannotStart("#!/bin/sh")),
     .init("crlf", "[/opt/crlf]", .cannotStart("carriage return")),
     .init("crlf-env", "[/opt/crlf-env]", .cannotStart("carriage return")),
-    .init("home", "[/home/good]", .cannotStart("cannot see /home")),
-    .init("link", "[/opt/link]", .cannotStart("cannot see /home")),
-    .init("link-in-shell", "/opt/link -x, shell: true", .cannotStart("cannot see /home")),
-    .init("argument", "[/bin/bash, /root/good]", .cannotStart("cannot see /root")),
+    .init("home", "[/home/good]", .works),
+    .init("link", "[/opt/link]", .cannotStart("permission denied")),
+    .init("link-in-shell", "/opt/link -x, shell: true", .cannotStart("permission denied")),
+    .init("argument", "[/bin/bash, /root/good]", .cannotStart("may not enter /root")),
     .init("group-for-user", "[/opt/group], user: nobody", .cannotStart("not executable by user nobody")),
     .init("unknown-user", "[/opt/good], user: alice", .cannotStart("no such user")),
     .init("foreign-for-root", "[/opt/foreign], root: true", .cannotStart("users other than root can change it")),
     .init("flag-for-root", "[/usr/bin/test, '!', -f, /tmp/maint], root: true", .cannotStart("/run for a flag")),
-    .init("hidden-flag", "[/usr/bin/test, '!', -f, /tmp/maint]", .misleads("flag files in /run")),
+    .init("hidden-flag", "'[ ! -f /root/maint ]', shell: true", .misleads("may not enter /root")),
     .init("rival", "[/opt/rival]", .misleads("written for keepalived")),
     .init("docker", "[/usr/bin/docker, info]", .lacksPrivileges),
     .init("killall", "[/usr/bin/killall, '-0', systemd-journald]", .lacksPrivileges),
@@ -180,7 +180,7 @@ extension BootedHostsTests {
     #expect(!findings.contains { $0.subject == "group" }, "the doctor runs it with the helper's groups")
     #expect(findings.first { $0.subject == "killall" }?.fix.advice?.contains(Self.privilegeHint) == true)
     #expect(findings.first { $0.subject == "private" }?.fix.advice?.contains("`root: true`") == true)
-    #expect(findings.first { $0.subject == "hidden-flag" }?.fix.advice == nil, "vipd-root would refuse it")
+    #expect(findings.first { $0.subject == "hidden-flag" }?.fix.advice?.contains("`root: true`") == true)
   }
 
   private func expectReload(of rows: [ScriptRow], on host: BootedHost) throws {

@@ -16,15 +16,12 @@ struct ScriptCommandTests {
   func paths(_ words: [String], paths: [String]) { #expect(ScriptCommand(words).paths == paths) }
 
   @Test(
-    "Only a temporary file that directly follows an output option is not an input",
+    "The files that a script tests are found, but not those in comments or after other programs' options",
     arguments: [
-      ("-o /tmp/a", []), ("-O /var/tmp/a", []), ("--output /tmp/a", []), ("-o /root/a", ["/root/a"]),
-      ("-o /tmpfs/a", ["/tmpfs/a"]), ("-f /tmp/a", ["/tmp/a"]), ("-o /tmp/a /tmp/a", ["/tmp/a"]),
+      ("[ -e /a ] && exit 1", ["/a"]), ("if [[ ! -f \"/a\" ]]; then\n test -d /b;fi", ["/a", "/b"]),
+      ("true # [ -e /a ]", []), ("rm -f /a", []), ("[ -e $flag ]", []),
     ])
-  func inputPaths(arguments: String, inputs: [String]) {
-    let words = arguments.split(separator: " ").map(String.init)
-    #expect(ScriptCommand(["/program"] + words).inputPaths == ["/program"] + inputs)
-  }
+  func testedFiles(text: String, paths: [String]) { #expect(FileTests.paths(in: text) == paths) }
 
   @Test("The advice to add privileges mentions a file that vipd-root would refuse", arguments: ["/tmp/a", "/run/a"])
   func privilegeAdvice(path: String) throws {

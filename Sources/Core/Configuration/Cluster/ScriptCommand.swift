@@ -4,10 +4,8 @@
 
 /// A program and its arguments.
 public struct ScriptCommand: Sendable, Hashable {
-  /// The directories in which every user can create files. The sandbox of vipd-checks has its own, empty ones.
+  /// The directories in which every user can create files.
   public static let temporaryDirectories = ["/tmp", "/var/tmp"]
-  /// The options with which curl and wget name the file that they write.
-  private static let outputOptions = ["-o", "-O", "--output"]
 
   private let words: [String]
 
@@ -21,15 +19,6 @@ public struct ScriptCommand: Sendable, Hashable {
     if let firstWord = shellLine?.split(whereSeparator: Self.endsWord).first { candidates.append(String(firstWord)) }
     let paths = candidates.filter { $0.unicodeScalars.contains("/") }
     return paths.map { path in path.hasPrefix("/") ? path : "/" + path }
-  }
-
-  /// The ``paths`` without temporary output files. A script can write those in a private /tmp too.
-  public var inputPaths: [String] {
-    let inputs = zip([""] + words, words).filter { previous, word in
-      let isTemporaryOutput = Self.outputOptions.contains(previous) && Self.isTemporary(word)
-      return !isTemporaryOutput
-    }
-    return ScriptCommand(inputs.map { _, word in word }).paths
   }
 
   /// The first argument that is in one of the ``temporaryDirectories``; nil if there is none.

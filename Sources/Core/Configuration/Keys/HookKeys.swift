@@ -67,7 +67,7 @@ extension Key {
     let user = Key(
       "user", example: "postgres",
       "The user as which \(subject) runs, with that user's groups and `HOME`. It must be writable only by root and this user. "
-        + "Default: vipd-checks, in a sandbox without /home."
+        + "Default: vipd-checks, in a sandbox."
     ) { node, target in
       guard target[keyPath: property] == nil else {
         throw node.error("'user' cannot be combined with 'root: true'", atKey: true)

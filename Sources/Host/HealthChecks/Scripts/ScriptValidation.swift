@@ -25,25 +25,31 @@ public struct ScriptValidation: Sendable {
   /// Why the script cannot work on this host; nil if nothing is known against it.
   public var problem: String? {
     let account = account
-    if let problem = refusal(for: account, hidesArguments: false) ?? hiddenProgram ?? startProblem(for: account) {
+    if let problem = refusal(for: account, hidesArguments: false) ?? startProblem(for: account) {
       return addingCommaHint(to: problem, of: command)
     }
     guard let program = ScriptCommand(command).programOfShellLine else { return nil }
     return Self.startProblem(of: program, for: account, isStartedByShell: true)
   }
 
-  /// A message about the first argument that the sandbox hides; nil if it hides none. The script may work anyway, for
-  /// example if it only creates that file.
-  public var hiddenArgument: String? {
-    guard user == nil else { return nil }
-    return ScriptCommand(command).inputPaths.lazy.compactMap(sandboxProblem).first
+  /// A message about the first argument or tested file whose directory the script may not enter; nil if there is none.
+  /// To the script, that file never exists. It examines only scripts without a `user`, and only root can do that.
+  public var unreachableFile: String? {
+    guard user == nil, let account else { return nil }
+    let paths: [String] = ScriptCommand(command).paths + texts().flatMap(FileTests.paths)
+    return Self.onOwnThread {
+      guard Self.switchThread(to: account) else { return nil }
+      var file = stat()
+      guard let path = paths.first(where: { stat($0, &file) != 0 && errno == EACCES }) else { return nil }
+      let cause: String = directoryProblem(above: path, for: "user \(account.name)") ?? systemError(EACCES)
+      return "\(path.hidingArguments): \(cause), so the script cannot see that file"
+    }
   }
 
   /// The remedy for a ``problem`` that root would not have; nil for other problems.
   public var privilegeAdvice: String? {
-    // The message about a hidden file has its own remedy, and vipd-root would refuse a temporary file.
-    guard user == nil, hiddenProgram == nil, hiddenArgument == nil, ScriptCommand(command).temporaryArgument == nil
-    else { return nil }
+    // vipd-root would refuse a temporary file.
+    guard user == nil, ScriptCommand(command).temporaryArgument == nil else { return nil }
     guard ScriptValidation(command, user: "root").problem == nil else { return nil }
     return "let the user \(Self.defaultUser) read and execute the script, or give it `user` or `root: true`"
   }
@@ -74,14 +80,6 @@ public struct ScriptValidation: Sendable {
   private var account: Account? {
     if let user { return Account(named: user) }
     return Account(named: Self.defaultUser)?.inHelper
-  }
-
-  /// A message about the program or its interpreter, if the sandbox hides it; otherwise nil.
-  private var hiddenProgram: String? {
-    guard user == nil else { return nil }
-    let program = ScriptCommand(command).programOfShellLine ?? command[0]
-    let executables = [program, program.resolvingLinks] + interpreterLine(of: program).prefix(1)
-    return executables.lazy.compactMap(sandboxProblem).first
   }
 
   /// Why the script may not run as `account`; nil if it may, or if it names no user.
@@ -116,15 +114,24 @@ public struct ScriptValidation: Sendable {
   }
 
   private static func startProblem(of program: String, for account: Account?, isStartedByShell: Bool) -> String? {
+    let problem = onOwnThread { examine(program, switchingThreadTo: account, isStartedByShell: isStartedByShell) }
+    return problem.map { "\(program.hidingArguments): \($0)" }
+  }
+
+  /// Runs an examination that calls ``switchThread(to:)``, on a thread that is not used for anything else.
+  private static func onOwnThread(_ examination: @escaping @Sendable () -> String?) -> String? {
     let found = Mutex<String?>(nil)
-    // The thread takes on the account's permissions, so it is not used for anything else.
     let thread = HostThread(named: "vipd-as-user") {
-      let problem = examine(program, switchingThreadTo: account, isStartedByShell: isStartedByShell)
+      let problem = examination()
       found.withLock { $0 = problem }
     }
     thread?.join()
-    guard let problem = found.withLock({ $0 }) else { return nil }
-    return "\(program.hidingArguments): \(problem)"
+    return found.withLock { $0 }
+  }
+
+  /// Gives the calling thread the account's permissions for files, and returns whether it has them.
+  private static func switchThread(to account: Account) -> Bool {
+    clinux_access_files_as(account.id, account.group, account.groups, account.groups.count) || account.id == geteuid()
   }
 
   private static func examine(_ program: String, switchingThreadTo account: Account?, isStartedByShell: Bool) -> String?
@@ -132,8 +139,7 @@ public struct ScriptValidation: Sendable {
     // This comes first, because the account may be unable to read the file.
     let interpreter = interpreterLine(of: program).first
     if let account {
-      let hasSwitched = clinux_access_files_as(account.id, account.group, account.groups, account.groups.count)
-      let hasPermissionsOfAccount = hasSwitched || account.id == geteuid()
+      let hasPermissionsOfAccount = switchThread(to: account)
       let isDenied = [program, interpreter].compactMap(\.self).contains(where: isDeniedToThisThread)
       // This thread could not take on the account's permissions, so a denial says nothing about the account.
       if isDenied, !hasPermissionsOfAccount { return nil }

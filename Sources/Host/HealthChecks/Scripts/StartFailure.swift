@@ -19,8 +19,6 @@ func startFailure(of program: String, _ error: SubprocessError) -> String {
   case ENOENT, EACCES, ENOTDIR, ENOEXEC, ELOOP, ENAMETOOLONG, EISDIR, ELIBBAD:
     let problem =
       fileProblem(program, for: userName(geteuid())) ?? formatGuess(program) ?? "cannot be executed: \(words)"
-    let mayBeHidden = code == ENOENT || code == EACCES
-    if mayBeHidden, let hidden = sandboxProblem(program) { return hidden }
     return "\(name): \(problem)"
   case EAGAIN: return "\(name): \(words) (too many processes of \(ownUserName)?)"
   case EMFILE, ENFILE: return "\(name): \(words) (raise LimitNOFILE)"
@@ -85,27 +83,6 @@ func interpreterLine(of path: String) -> [String] {
   return words.map { word in String(decoding: word, as: UTF8.self) }
 }
 
-/// A message if `ProtectHome` or `PrivateTmp` of vipd-checks@.service hides `path` from scripts. Nil if the path is
-/// visible, or that unit is not installed.
-func sandboxProblem(_ path: String) -> String? {
-  guard let hidden = sandboxedDirectory(containing: path) else { return nil }
-  let isUnitInstalled = ["/usr/lib", "/lib", "/etc"].contains { prefix in
-    access("\(prefix)/systemd/system/vipd-checks@.service", F_OK) == 0
-  }
-  guard isUnitInstalled else { return nil }
-  // A `user` is no remedy in /tmp, because vipd-root refuses a path that others could create.
-  let isTemporary = ScriptCommand.temporaryDirectories.contains(hidden)
-  let remedy =
-    isTemporary ? "keep scripts in /usr/local/bin, and flag files in /run" : "move it to /usr/local, or name a `user`"
-  return "\(path.hidingArguments): scripts of vipd-checks cannot see \(hidden) (\(remedy))"
-}
-
-/// The directory around `path` that `ProtectHome` or `PrivateTmp` hides from a unit; nil if there is none.
-public func sandboxedDirectory(containing path: String) -> String? {
-  let directories = ["/home", "/root", "/run/user"] + ScriptCommand.temporaryDirectories
-  return directories.first { path.hasPrefix($0 + "/") }
-}
-
 /// Whether the calling thread lacks the permission to execute the file.
 func isDeniedToThisThread(_ path: String) -> Bool { !mayExecute(path) && errno == EACCES }
 
@@ -132,7 +109,7 @@ func executionProblem(with path: String, for user: String) -> String? {
 }
 
 /// Examines the directories above `path`, starting at the root.
-private func directoryProblem(above path: String, for user: String) -> String? {
+func directoryProblem(above path: String, for user: String) -> String? {
   var directory = ""
   for component in path.split(separator: "/").dropLast() {
     directory += "/\(component)"

@@ -76,7 +76,7 @@ struct CheckCommand: AsyncParsableCommand {
     var findings: [ProgramChecks.Finding] = []
     if let cause = validation.problem {
       findings.append(.cannotWork(cause: cause, advice: validation.privilegeAdvice))
-    } else if let cause = validation.hiddenArgument {
+    } else if let cause = validation.unreachableFile {
       findings.append(.mayNotWork(cause: cause))
     }
     if let change = validation.dependenceOnKeepalived(isTracker: script.isTracker) {

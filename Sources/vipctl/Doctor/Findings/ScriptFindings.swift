@@ -35,7 +35,7 @@ struct ScriptFindings {
     let copyAdvice = context.file.trustProblem.map { "\($0) (use a reviewed copy that only root can change)" }
     let fileProblem = validation.problem(withClusterFile: context.file.path).map { copyAdvice ?? $0 }
     let certainProblem = validation.problem ?? fileProblem
-    guard let problem = certainProblem ?? validation.hiddenArgument else { return nil }
+    guard let problem = certainProblem ?? validation.unreachableFile else { return nil }
     let program = ScriptCommand(script.command).programOfShellLine ?? script.command[0]
     let path = problem == fileProblem ? context.file.path : program
     return Problem(

@@ -69,7 +69,9 @@ struct ServiceUnit {
   /// The directory around a file, such as /home, that the unit's sandbox hides; nil if vipd can see the file.
   func directory(hiding path: String) -> String? {
     guard values(of: "ProtectHome").last == "yes", values(of: "PrivateTmp").last == "yes" else { return nil }
-    return sandboxedDirectory(containing: path.resolvingLinks)
+    let file: String = path.resolvingLinks
+    let hidden: [String] = ["/home", "/root", "/run/user"] + ScriptCommand.temporaryDirectories
+    return hidden.first { directory in file.hasPrefix(directory + "/") }
   }
 
   private func runsAsRoot(_ key: String) -> Bool { values(of: key).contains { $0.starts(with: #/[-@:]*[+!]/#) } }

@@ -51,19 +51,19 @@ struct ScriptExaminationTests {
     }
   }
 
-  @Test("If the sandbox hides only an argument, the script may still work")
-  func hiddenArgument() async throws {
+  @Test("If only an argument is out of its reach, the script may still work")
+  func unreachableArgument() async throws {
     let file = ClusterFile(trackers: [
-      "lock": "script: [/usr/bin/flock, /tmp/lock, 'true']", "typo": "script: [/missing, /tmp/lock]",
-      "hidden": "script: [/tmp/check]",
+      "lock": "script: [/usr/bin/flock, /run/own/lock, 'true']", "typo": "script: [/missing, /run/own/lock]",
+      "hidden": "script: [/run/own/check]", "flag": "script: [/usr/bin/test, -e, /tmp/flag]",
     ])
     try await withFile(file) { cluster in
-      try cluster.doctor.makeConfigurationPrivate(on: "n1")
-      try cluster["n1"].require("install", ["-D", "/dev/null", "/etc/systemd/system/vipd-checks@.service"])
+      try cluster["n1"].require("install", ["-d", "-m", "700", "/run/own"])
       let output = try cluster.vipctl("check", "/run/vipd.yaml", on: "n1").output
       for verdict in ["'lock' may not work", "'typo' cannot work", "'hidden' cannot work"] {
         #expect(output.contains(verdict))
       }
+      #expect(!output.contains("tracker 'flag'"))
     }
   }
 }
