@@ -70,8 +70,9 @@ public struct Webhook: Sendable {
     message.headers = request.headers.mapValues { template in fill(template, escaping: printable) }
     guard let body = request.body else { return message }
     let type = request.headers.first { name, _ in name.lowercased() == "content-type" }?.value
-    let looksLikeJSON = body.first == "{" || body.first == "["
-    let isJSON = type?.contains("json") ?? looksLikeJSON
+    // A digit is valid both inside a string and as a value of its own, as in `{"id": ${id}}`.
+    let sample = ClusterConfiguration.Request.fill(body) { _ in "1" }
+    let isJSON = type?.contains("json") ?? JSON.isObjectOrArray(sample)
     if type == nil { message.headers["Content-Type"] = isJSON ? "application/json" : "text/plain; charset=utf-8" }
     let isForm = type?.contains("x-www-form-urlencoded") == true
     let content = fill(body) { value in

@@ -23,6 +23,15 @@ public enum JSON {
   public static func decode<Value: Decodable>(_ type: Value.Type, from bytes: some Sequence<UInt8>) throws -> Value {
     try JSONDecoder().decode(type, from: Data(bytes))
   }
+
+  /// Whether the text is one JSON object or array.
+  public static func isObjectOrArray(_ text: String) -> Bool {
+    struct AnyValue: Decodable {
+      init(from decoder: any Decoder) {}
+    }
+    guard let first = text.first(where: { !$0.isWhitespace }), "{[".contains(first) else { return false }
+    return (try? decode(AnyValue.self, from: text.utf8)) != nil
+  }
 }
 
 /// A JSON object, written as a literal. Fields without a value are omitted.

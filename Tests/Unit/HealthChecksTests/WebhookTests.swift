@@ -33,6 +33,21 @@ struct WebhookTests {
   }
 
   @Test(
+    "A body is sent as JSON only if its template is JSON",
+    arguments: [
+      ("[${cluster}] ${reason}", #"[c] "x""#, false), ("{${cluster}} ${reason}", #"{c} "x""#, false),
+      ("[${reason}] [${cluster}]", #"["x"] [c]"#, false), ("${reason}", #""x""#, false),
+      (#"["${reason}"]"#, #"["\"x\""]"#, true), (#" {"a": "${reason}"}"#, #" {"a": "\"x\""}"#, true),
+    ])
+  func bodyType(template: String, sent: String, isJSON: Bool) throws {
+    let program = try parse("url: 'https://x/', body: '\(template)'").get().virtualRouters[0].notify[0]
+    let message = Webhook(try #require(program.request), on: nil, values: ["cluster": "c", "reason": #""x""#])
+      .message(secret: "")
+    #expect(String(decoding: message.content, as: UTF8.self) == sent)
+    #expect(message.headers["Content-Type"] == (isJSON ? "application/json" : "text/plain; charset=utf-8"))
+  }
+
+  @Test(
     "Invalid settings of a webhook are reported",
     arguments: [
       ("url: 'https://x/${nod}'", "unknown placeholder"), ("url: 'https://x/${secret}'", "unknown placeholder"),
