@@ -125,8 +125,8 @@ struct TrackerKindTests {
       Case(withTracker("tcp: example.com"), "7:10: error: 'tcp' must be a host and a port, not 'example.com'"),
       Case(withTracker("tcp: a:65536"), "7:10: error: 'tcp' must be a host and a port, not 'a:65536'"),
       Case(
-        withTracker("unit: docker"),
-        "7:11: error: 'unit' must be the name of a systemd unit that has processes, not 'docker'"),
+        withTracker("unit: docker.servce"),
+        "7:11: error: 'unit' must be the name of a systemd unit that has processes, not 'docker.servce'"),
       Case(
         withTracker("unit: a/b.service"),
         "7:11: error: 'unit' must be the name of a systemd unit that has processes, not 'a/b.service'"),

@@ -32,7 +32,7 @@ private func many(_ count: Int) -> String {
       Case(
         withRouter("name: web", "vrid: 256", "addresses: [10.0.0.9/24]", "track: [docker]"),
         "10:11: error: 'vrid' must be a whole number from 1 to 255, not '256'"),
-      Case(withAddresses("10.0.0.9/24"), "11:16: error: 'addresses' must be a list, not '10.0.0.9/24'"),
+      Case(withAddresses("{a: b}"), "11:16: error: 'addresses' must be a list, not a mapping (key: value)"),
       Case(withAddresses("[]"), "11:16: error: 'addresses' is empty"),
       Case(withAddresses(many(255))),
       Case(
@@ -126,16 +126,16 @@ private func many(_ count: Int) -> String {
       Case(
         clusterFile(routerKey: "interface: .."),
         "13:16: error: 'interface' must be the name of a network interface, not '..'"),
-      Case(clusterFile(routerKey: "interface:"), "13:5: error: 'interface' has no value"),
+      Case(clusterFile(routerKey: "interface: ''"), "13:16: error: 'interface' has no value"),
       Case(clusterFile(routerKey: "nodes: [b, c]"), "13:16: error: unknown node 'c'"),
       Case(clusterFile(routerKey: "nodes: [b, b]"), "13:16: error: duplicate node 'b' (first on line 13)"),
       Case(clusterFile(routerKey: "nodes: []"), "13:12: error: 'nodes' is empty"),
-      Case(clusterFile(routerKey: "nodes: b"), "13:12: error: 'nodes' must be a list, not 'b'"),
+      Case(clusterFile(routerKey: "nodes: {b: 1}"), "13:12: error: 'nodes' must be a list, not a mapping (key: value)"),
       Case(
         clusterFile(routerKey: "nodes: [b]"),
         "13:5: warning: virtual router 'web' has only one node, so no other node can take over"),
       Case(
-        clusterFile(routerKey: "preempt: yes"), "13:14: error: 'preempt' must be 'true' or 'false', not 'yes'"),
+        clusterFile(routerKey: "preempt: ja"), "13:14: error: 'preempt' must be 'true' or 'false', not 'ja'"),
       Case(
         clusterFile(routerKey: "preempt: {after: 30}"),
         "13:22: error: 'after' must be a duration from 0s to 24h, not '30'"),
@@ -159,7 +159,7 @@ private func many(_ count: Int) -> String {
       Case(
         clusterFile(routerKey: "transport: broadcast"),
         "13:16: error: 'transport' must be 'unicast' or 'multicast', not 'broadcast'"),
-      Case(clusterFile(routerKey: "lease: no"), "13:12: error: 'lease' must be 'on' or 'off', not 'no'"),
+      Case(clusterFile(routerKey: "lease: 0"), "13:12: error: 'lease' must be 'on' or 'off', not '0'"),
     ])
   func otherKeys(_ example: Case) {
     #expect(diagnostics(of: example.text) == example.expected)
@@ -287,8 +287,8 @@ private func many(_ count: Int) -> String {
           routers: "virtual_routers: [{name: web, vrid: 1, addresses: [10.0.0.9/24], track: [dokcer, docker, docker]}]"),
         "8:74: error: unknown tracker 'dokcer'", "8:90: error: duplicate tracker 'docker' (first on line 8)"),
       Case(
-        clusterFile(routers: "virtual_routers: [{name: web, vrid: 1, addresses: [10.0.0.9/24], track: docker}]"),
-        "8:73: error: 'track' must be a list, not 'docker'"),
+        clusterFile(routers: "virtual_routers: [{name: web, vrid: 1, addresses: [10.0.0.9/24], track: dokcer}]"),
+        "8:73: error: unknown tracker 'dokcer'"),
     ])
   func relations(_ example: Case) {
     #expect(diagnostics(of: example.text) == example.expected)
@@ -350,8 +350,8 @@ private func many(_ count: Int) -> String {
         == ["write 'script: [/path/to/program, argument]', or add 'shell: true'"])
     #expect(hints(about: clusterFile(routerKey: "minimum-ttl: 255")) == ["did you mean 'minimum_ttl'?"])
     #expect(hints(about: clusterFile(routerKey: "Preempt: true")) == ["did you mean 'preempt'?"])
-    #expect(hints(about: clusterFile(routerKey: "preempt: yes")) == ["did you mean 'true'?"])
-    #expect(hints(about: clusterFile(routerKey: "lease: no")) == ["did you mean 'off'?"])
+    #expect(hints(about: clusterFile(routerKey: "preempt: ture")) == ["did you mean 'true'?"])
+    #expect(hints(about: clusterFile(routerKey: "lease: offf")) == ["did you mean 'off'?"])
     #expect(
       hints(about: clusterFile(trackerKey: "color: red"))
         == [

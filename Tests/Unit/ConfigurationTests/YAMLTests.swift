@@ -18,8 +18,7 @@ import Testing
       Case(
         clusterFile(cluster: "cluster: test\nnodes: x"),
         "2:8: error: 'nodes' must be a list, not 'x'", "3:1: error: duplicate key 'nodes' (first on line 2)"),
-      Case(clusterFile(cluster: "cluster: &c test"), "1:10: error: anchors (&name) are not supported"),
-      Case(clusterFile(cluster: "cluster: *c"), "1:10: error: aliases (*name) are not supported"),
+      Case(clusterFile(cluster: "cluster: *c"), "1:10: error: this alias (*name) has no anchor (&name) before it"),
       Case(clusterFile(cluster: "cluster: !!str test"), "1:10: error: tags (!name) are not supported"),
       Case(
         clusterFile(cluster: "cluster: @test"),
@@ -49,8 +48,8 @@ import Testing
         "a: *unknown\n<<: *a\n",
         "1:1: error: unknown key 'a'", "1:1: error: missing key 'cluster'",
         "1:1: error: missing key 'nodes'",
-        "1:1: error: missing key 'virtual_routers'", "1:4: error: aliases (*name) are not supported",
-        "2:1: error: unknown key '<<'", "2:5: error: aliases (*name) are not supported"),
+        "1:1: error: missing key 'virtual_routers'", "1:4: error: this alias (*name) has no anchor (&name) before it",
+        "2:5: error: this alias (*name) has no anchor (&name) before it"),
     ])
   func refused(_ example: Case) {
     #expect(diagnostics(of: example.text) == example.expected)

@@ -5,7 +5,7 @@ extension ClusterConfiguration {
   /// A cluster file that reads as this configuration. Ends with a newline. It has all priorities, but only explicit
   /// weights.
   public var fileText: String {
-    var lines = ["cluster: \(name.yaml)", "nodes:"]
+    var lines = ["cluster: \(name.yamlString)", "nodes:"]
     lines += nodes.map { "  - \(NodeEntry.keys.inline($0))" }
     if !trackers.isEmpty { lines.append("trackers:") }
     for tracker in trackers {

@@ -27,9 +27,9 @@ struct SecretSections {
 
   /// The diagnostic, with a message for the log if it is an error in one of the sections.
   func concealing(_ diagnostic: Diagnostic) -> Diagnostic {
-    guard diagnostic.severity == .error, ranges.contains(where: { $0.contains(diagnostic.position) }) else {
-      return diagnostic
-    }
+    // A section from an alias has no range, because all its parts are at one position.
+    let isInSection = texts[diagnostic.position] != nil || ranges.contains { $0.contains(diagnostic.position) }
+    guard diagnostic.severity == .error, isInSection else { return diagnostic }
     var message = diagnostic.message
     // Whole texts go first, because they may contain quotation marks.
     for text in texts[diagnostic.position] ?? [] where !Self.ownWords.contains(text.quoted) {

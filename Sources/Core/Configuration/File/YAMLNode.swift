@@ -22,6 +22,11 @@ struct YAMLNode: Sendable {
     return ["", "~", "null"].contains(text)
   }
 
+  /// Whether the value is ``isEmpty`` or `[]`, as templates write a key that is not used.
+  var isBlank: Bool {
+    if case .sequence(let elements) = content { elements.isEmpty } else { isEmpty }
+  }
+
   /// The text of a scalar; nil for lists and mappings.
   var text: String? {
     if case .scalar(let text, _) = content { text } else { nil }
@@ -48,8 +53,14 @@ struct YAMLNode: Sendable {
   /// The ``elements`` of a key's value; empty if there is no such key.
   func entries(of key: String) -> [YAMLNode] { self[key]?.elements ?? [] }
 
-  /// The value of a key; nil if there is no such key.
+  /// The value of a key; nil if there is no such key, or if its value is blank.
   subscript(key: String) -> YAMLNode? {
+    guard let value = written(key), !value.isBlank else { return nil }
+    return value
+  }
+
+  /// The value of a key, even a blank one; nil if there is no such key.
+  func written(_ key: String) -> YAMLNode? {
     guard case .mapping(let values) = content else { return nil }
     return values.first { $0.key == key }
   }

@@ -94,6 +94,21 @@ extension ClusterFileReference.Section {
 // MARK: - As a document
 
 extension ClusterFileReference {
+  /// How values are written, whatever their key.
+  private static let syntaxRules: KeyValuePairs<String, String> = [
+    "Durations": "They need a unit: `10ms`, `500 ms`, `1s`, `2m`, `1h`.",
+    "Booleans": "`true`, `yes`, and `on` mean the same, as do `false`, `no`, and `off`, in any case. Names and "
+      + "arguments that look like these stay text.",
+    "Lists": "A single address, name, or program without arguments needs no brackets.",
+    "Empty values": "An optional key with no value, `null`, or `[]` counts as absent. For `nodes`, `when`, and "
+      + "`signing`, only `null` does. `password` always needs a value.",
+    "Aliases": "Anchors, aliases, and merge keys (`<<`) work. All aliases together may expand to "
+      + "\(YAMLParser.maxAliasBytes >> 10) KiB.",
+    "Encoding": "UTF-8. Comments may also be in Latin-1 or GBK.",
+    "Pasted text": "Typographic quotes, no-break spaces, and invisible characters are errors, except in quotes, block "
+      + "scalars, and comments.",
+  ]
+
   /// The page ClusterFile.md of the documentation.
   public var markdown: String {
     var page = """
@@ -101,9 +116,12 @@ extension ClusterFileReference {
 
       This page lists every key, as printed by `vipctl explain`.
 
-      Every node uses the same YAML file, `/etc/vipd/vipd.yaml`, indented with two spaces. Anchors, aliases, tags and \
-      keys that are not listed here are errors, reported with line, column, and the closest match. Durations need a unit: \
-      `10ms`, `1s`, `2m`, `1h`.
+      Every node uses the same YAML file, `/etc/vipd/vipd.yaml`, indented with two spaces. Tags and keys that are \
+      not listed here are errors, reported with line, column, and the closest match.
+
+      | topic | rule |
+      |---|---|
+      \(Self.syntaxRules.map { topic, rule in "| \(topic) | \(rule) |" }.joined(separator: "\n"))
 
       This page is generated from the declarations that the parser uses.
 
@@ -144,7 +162,8 @@ extension ClusterFileReference {
       applies a changed file. Addresses move only if the change requires it. A file with errors changes nothing.
       .Pp
       The file is YAML, with two spaces for each level and no tabs.
-      Anchors, aliases, tags and keys that are not listed here are errors.
+      Tags and keys that are not listed here are errors.
+      Aliases and merge keys may expand to \(YAMLParser.maxAliasBytes >> 10) KiB in total.
       A duration has a unit:
       .Ql 10ms , 1s , 2m , 1h .
 

@@ -38,21 +38,18 @@ extension Format {
     }
   }
 
-  /// One of a few words.
+  /// One of a few words. If they include a word for true or false, YAML's other words for it are accepted too.
   static func words(_ words: KeyValuePairs<String, Value>) -> Format where Value: Equatable {
     let names = words.map(\.key)
     let expected = names.map { "'\($0)'" }.joined(separator: " or ")
     return Format.text(
       expected,
       hint: { text in
-        // YAML 1.1 has several words for true and false, so people mix them up.
-        let booleans = [["true", "on", "yes", "y"], ["false", "off", "no", "n"]]
-        let synonyms = booleans.first { $0.contains(text.lowercased()) } ?? []
-        let meant = names.first { synonyms.contains($0) } ?? NearestWord.to(text, among: names)
-        return meant.map { "did you mean '\($0)'?" }
+        NearestWord.to(text, among: names).map { "did you mean '\($0)'?" }
       },
       parse: { text in
-        words.first { $0.key == text }?.value
+        let boolean = text.yamlBoolean
+        return words.first { word, _ in word == text || (boolean != nil && word.yamlBoolean == boolean) }?.value
       },
       write: { value in
         words.first { $0.value == value }?.key ?? ""
@@ -80,23 +77,15 @@ extension Format {
     }
   }
 
-  static func list<Element>(of format: Format<Element>, mayBeEmpty: Bool = false) -> Format where Value == [Element] {
+  /// A list. The brackets around a single scalar may be left out: `200` means `[200]`.
+  static func list<Element>(of format: Format<Element>) -> Format where Value == [Element] {
     Format { node in
+      if node.text != nil { return [try format.read(node)] }
       let values = try node.readElements(format.read)
-      if values.isEmpty, !mayBeEmpty { throw node.error("'\(node.key)' is empty") }
+      if values.isEmpty { throw node.error("'\(node.key)' is empty") }
       return values
     } write: { values in
       "[\(values.map(format.write).joined(separator: ", "))]"
-    }
-  }
-
-  /// A list whose brackets may be left out if it has one element: `200` means `[200]`.
-  static func oneOrMore<Element>(_ format: Format<Element>) -> Format where Value == [Element] {
-    let list = list(of: format)
-    return Format { node in
-      if case .sequence = node.content { try list.read(node) } else { [try format.read(node)] }
-    } write: { values in
-      list.write(values)
     }
   }
 
@@ -217,7 +206,7 @@ extension Format {
 }
 
 extension Format<[String]> {
-  /// A program's absolute path and its arguments.
+  /// A program's absolute path and its arguments. A path without arguments needs no brackets.
   static var command: Format {
     let word = Format<String> { node in
       guard case .scalar(let text, _) = node.content, !node.isEmpty, !text.utf8.contains(0) else {
@@ -230,6 +219,7 @@ extension Format<[String]> {
     }
     let words = list(of: word)
     return Format { node in
+      if let text = node.text, !text.isBareProgram { throw node.mismatch("a list") }
       let command = try words.read(node)
       guard command[0].isAbsolutePath else {
         throw node.elements[0].error(
@@ -255,6 +245,18 @@ extension Character {
 extension String {
   var isAbsolutePath: Bool { hasPrefix("/") && !hasSuffix("/") }
 
+  /// Whether the text is an absolute path that cannot be meant as a command line.
+  var isBareProgram: Bool { isAbsolutePath && isAlphanumeric(orIn: "/._-+@") }
+
+  /// The value of a word that YAML 1.1, and therefore Ansible, reads as a Boolean; nil for other texts.
+  var yamlBoolean: Bool? {
+    switch lowercased() {
+    case "true", "yes", "on": true
+    case "false", "no", "off": false
+    default: nil
+    }
+  }
+
   /// Whether the text has only printable ASCII characters, and no spaces.
   var isVisibleASCII: Bool { utf8.allSatisfy { (0x21..<0x7f).contains($0) } }
 
@@ -270,6 +272,14 @@ extension String {
     guard needsNoQuotes else { return false }
     let isNumber = Double(replacing("_", with: "")) != nil
     return isNumber || booleans.contains(lowercased())
+  }
+
+  /// The text as a scalar that other YAML tools read as a string too. They would turn `012345` into 5349.
+  ///
+  /// Not for the keys that are part of a digest, whose text must not change.
+  var yamlString: String {
+    let mayBeOtherType = first?.isLetter != true || looksLikeNumberOrBool || lowercased() == "null"
+    return mayBeOtherType && yaml == self ? "\"\(self)\"" : yaml
   }
 
   /// The text as a YAML scalar: unchanged if that is safe, otherwise in double quotes.
@@ -308,14 +318,15 @@ extension Duration {
   /// The limit of digits on each side of the decimal point.
   private static let maxDigits = 9
 
-  /// Reads `500ms`, `1.5s`, `2m`, `1h`, and `0`; nil for anything else, and for parts of a millisecond.
+  /// Reads `500ms`, `500 ms`, `1.5s`, `2m`, `1h`, and `0`; nil for anything else, and for parts of a millisecond.
   public init?(written text: String) {
     if text == "0" {
       self = .zero
       return
     }
     let number = text.prefix { ("0"..."9").contains($0) || $0 == "." }
-    guard let unit = Self.millisecondsPerUnit[String(text.dropFirst(number.count))] else { return nil }
+    let unitName = text.dropFirst(number.count).trimmingPrefix(" ")
+    guard let unit = Self.millisecondsPerUnit[String(unitName)] else { return nil }
     let parts = number.split(separator: ".", omittingEmptySubsequences: false)
     let isDecimal = parts.count <= 2 && parts.allSatisfy { (1...Self.maxDigits).contains($0.count) }
     guard isDecimal, let digits = Int(parts.joined()) else { return nil }

@@ -49,8 +49,8 @@ extension ClusterConfiguration.Program {
     }
   }
 
-  private static let rolesFormat = Format<[ClusterConfiguration.Role]>.oneOrMore(
-    .words(["active": .active, "backup": .backup, "fault": .fault, "stop": .stop]))
+  private static let rolesFormat = Format<[ClusterConfiguration.Role]>.list(
+    of: .words(["active": .active, "backup": .backup, "fault": .fault, "stop": .stop]))
 }
 
 extension Key {

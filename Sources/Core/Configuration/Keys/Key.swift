@@ -43,6 +43,20 @@ struct Key<Target>: Sendable {
   }
 }
 
+extension Key {
+  /// Whether this value means the same as a file without the key.
+  fileprivate func isLeftOut(by value: YAMLNode) -> Bool {
+    guard value.isBlank, !isRequired else { return false }
+    switch name {
+    // A template's missing variable must not remove the password, and `null` may be meant as one.
+    case "password": return false
+    // An empty list could mean none or the default, and a missing variable must not turn signing off.
+    case "nodes", "when", "signing": return value.text == "null" || value.text == "~"
+    default: return true
+    }
+  }
+}
+
 /// The keys of one type.
 struct Mapping<Target: Sendable>: Sendable {
   /// The place in the file: `trackers.http`. Empty for the file itself.
@@ -68,7 +82,8 @@ struct Mapping<Target: Sendable>: Sendable {
     }
     for key in keys {
       let example = "for example: \(key.name): \(key.example)"
-      if let value = node[key.name] {
+      if let value = node.written(key.name) {
+        if key.isLeftOut(by: value) { continue }
         diagnostics.collect(hint: example) { try key.read(value, &target) }
       } else if key.isRequired, !suggested.contains(key.name) {
         diagnostics.error("missing key '\(key.name)'", at: node.position, hint: example)

@@ -23,7 +23,8 @@ extension ClusterConfiguration.Request {
           "headers", \.headers, headersFormat, example: "{Title: failover}", "A mapping of header names to values."),
         Key(
           "body", \.body, .optional(.anyText), example: exampleBody,
-          "The body. If it begins with `{` or `[`, it is sent as JSON, and placeholders are JSON-escaped."),
+          "The body. If it is a JSON object or array, it is sent as JSON, and placeholders are JSON-escaped. A `Content-Type` header overrides that."
+        ),
         Key(
           "secret", \.secret, .optional(Format(read: Secret.keys.read, write: Secret.keys.inline)),
           example: "{file: /etc/vipd/token}",
@@ -33,7 +34,7 @@ extension ClusterConfiguration.Request {
           example: "{server: {web1: 101, web2: 102}}",
           "Custom placeholders, each with one value per node."),
         Key(
-          "status", \.statuses, .oneOrMore(ClusterConfiguration.HTTPCheck.statusFormat), example: "[200-299, 409]",
+          "status", \.statuses, .list(of: ClusterConfiguration.HTTPCheck.statusFormat), example: "[200-299, 409]",
           "The status codes that count as success. Default: `200-299`."),
       ],
       finish: { node, request in

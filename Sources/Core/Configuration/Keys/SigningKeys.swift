@@ -120,7 +120,7 @@ extension SigningEntry {
   } write: { sources in
     let entries = sources.sorted { $0.key < $1.key }.map { id, source in
       switch source {
-      case .text(let text): "\(id): \(String(decoding: text, as: UTF8.self).yaml)"
+      case .text(let text): "\(id): \(String(decoding: text, as: UTF8.self).yamlString)"
       case .file(let path): "\(id): {file: \(path.yaml)}"
       case .credential(let name): "\(id): {credential: \(name.yaml)}"
       }
@@ -129,8 +129,9 @@ extension SigningEntry {
   }
 
   private static func source(_ node: YAMLNode) throws -> Source {
-    if node.elements.count == 1, let path = node["file"] { return .file(try Format.absolutePath.read(path)) }
-    if node.elements.count == 1, let name = node["credential"] {
+    let hasOneKey = node.elements.count { !$0.isBlank } == 1
+    if hasOneKey, let path = node["file"] { return .file(try Format.absolutePath.read(path)) }
+    if hasOneKey, let name = node["credential"] {
       return .credential(try Format.credentialName.read(name))
     }
     // keepalived's `file:PATH` would otherwise be a key that is easy to guess.

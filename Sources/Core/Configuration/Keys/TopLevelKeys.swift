@@ -59,7 +59,7 @@ extension ClusterConfiguration.NodeEntry {
       Key(
         "name", \.name, .name(), isRequired: true, example: "swarm1", "The node's name, preferably its host name."),
       Key(
-        "address", \.addresses, .oneOrMore(addressFormat), isRequired: true, example: "10.0.10.31",
+        "address", \.addresses, .list(of: addressFormat), isRequired: true, example: "10.0.10.31",
         "The node's own address: the source of its advertisements, and how a node identifies itself in the file. For several networks, "
           + "or IPv4 and IPv6, a list: VRRP uses the one in the virtual address's network."),
       Key(
@@ -116,7 +116,7 @@ extension ClusterConfiguration.Control {
   private static let listenFormat = Format<ClusterConfiguration.Endpoint?>.text("an IP address and a port, or 'off'") {
     text in
     // `off` is valid and means no endpoint, while a plain nil rejects the text.
-    if text == "off" { return .some(nil) }
+    if text.yamlBoolean == false { return .some(nil) }
     guard let service = try? HostAndPort(text[...], standardPort: nil),
       let address = IPAddress(service.host)
     else { return nil }

@@ -12,7 +12,7 @@ extension ClusterConfiguration.Tracker {
       Key(
         "shell", example: "true", "`true`: `script` is a command line for `/bin/sh`."
       ) { node, _ in
-        // The value is only validated here. `requireShellForText` checks that it agrees with the form of `script`.
+        // The value is only validated here. `readScript` checks that it agrees with the form of `script`.
         _ = try Format.boolean.read(node)
       } write: { tracker, _ in
         if case .script(.shell) = tracker.kind { "true" } else { nil }
@@ -68,7 +68,7 @@ extension ClusterConfiguration.Tracker {
     },
     kind(
       "script", scriptFormat, { .script($0) }, example: "[/usr/local/bin/check-site, --port, \"443\"]",
-      "A program's absolute path and arguments, as a list. It must exit with 0 before the timeout; then its whole process "
+      "A program's absolute path and arguments, as a list, or only the path. It must exit with 0 before the timeout; then its whole process "
         + "group is killed. By default, it runs as the user vipd-checks, without capabilities, with `VIPD_TRACKER` and `PATH` as its environment."
     ) { kind in
       guard case .script(let check) = kind else { return nil }
@@ -91,7 +91,7 @@ extension ClusterConfiguration.Tracker {
     },
     kind(
       "unit", unitFormat, { .unit($0) }, example: "docker.service",
-      "A systemd unit that must have a running process, according to its control group."
+      "A systemd unit that must have a running process, according to its control group. `nginx` means `nginx.service`."
     ) { kind in
       guard case .unit(let name) = kind else { return nil }
       return name
@@ -156,26 +156,30 @@ extension ClusterConfiguration.Tracker {
     return try? .init(text[...], standardPort: nil)
   }
 
-  private static let unitFormat = Format.string(
+  private static let unitFormat = Format<String>.text(
     "the name of a systemd unit that has processes",
     hint: { text in
       switch text.split(separator: ".").dropFirst().last {
-      case nil: "write '\(text).service'"
+      case nil, "service": nil
       case "mount": "check the mount with 'script: [/usr/bin/mountpoint, -q, PATH]'"
-      default: "track the service behind it, or use 'script: [/usr/bin/systemctl, is-active, \(text)]'"
+      case "automount", "device", "path", "socket", "swap", "target", "timer":
+        "track the service behind it, or use 'script: [/usr/bin/systemctl, is-active, \(text)]'"
+      default: "write the whole name, which ends with '.service'"
       }
     },
-    accepts: { text in
+    parse: { text in
+      guard !text.contains(where: { $0 == "/" || $0.isWhitespace }) else { return nil }
+      // `php8.2-fpm` has no type. `nginx.servce` has a wrong one.
+      let hasType = text.contains(/\.[A-Za-z]*$/)
+      guard hasType else { return text + ".service" }
       let hasProcesses = [".service", ".scope", ".slice"].contains { type in text.hasSuffix(type) && text != type }
-      let hasSeparator = text.contains { $0 == "/" || $0.isWhitespace }
-      return hasProcesses && !hasSeparator
+      return hasProcesses ? text : nil
     })
 
   // MARK: Reading
 
   /// Reads `trackers`, a mapping of names to trackers.
   static func readAll(_ node: YAMLNode) throws -> [Self] {
-    if node.isEmpty { return [] }
     guard case .mapping(let trackers) = node.content else { throw node.mismatch("a mapping of names to trackers") }
     return try trackers.readAll(read)
   }
@@ -193,7 +197,7 @@ extension ClusterConfiguration.Tracker {
     var tracker = try keys.read(node)
     tracker.name = name
     try node.requireOne(of: kinds.map(\.name), hint: "define a tracker for each, and track both in the virtual router")
-    try requireShellForText(node)
+    try readScript(node, into: &tracker)
     if tracker.isPrimary, let weight = node["weight"] {
       throw weight.error(
         "'weight' cannot be combined with 'primary'", atKey: true,
@@ -202,8 +206,8 @@ extension ClusterConfiguration.Tracker {
     return tracker
   }
 
-  /// `script` is a list, or a text if there is `shell: true`.
-  private static func requireShellForText(_ node: YAMLNode) throws {
+  /// Applies `shell` to `script`, which is a list or a path without it, and a command line with it.
+  private static func readScript(_ node: YAMLNode, into tracker: inout Self) throws {
     guard let script = node["script"] else {
       if let key = node["shell"] ?? node["root"] ?? node["user"] {
         throw key.error("'\(key.key)' is only for 'script'", atKey: true)
@@ -214,6 +218,8 @@ extension ClusterConfiguration.Tracker {
     if let shell = node["shell"] { usesShell = try Format.boolean.read(shell) }
     switch script.content {
     case .sequence where usesShell: throw script.mismatch("a string with 'shell: true'", hint: "or leave 'shell' out")
+    case .scalar(let path, _) where !usesShell && path.isBareProgram:
+      tracker.kind = .script(.program(path: path, arguments: []))
     case .scalar where !usesShell:
       throw script.mismatch(
         "a list of a program and its arguments", found: script.text?.hidingArguments.quoted,
@@ -237,6 +243,9 @@ extension YAMLNode {
   /// Requires a mapping to have exactly one of these keys.
   func requireOne(of names: [String], hint: String? = nil) throws {
     let found = names.compactMap { self[$0] }.sorted { $0.keyPosition < $1.keyPosition }
+    if found.isEmpty, let blank = names.compactMap(written).first {
+      throw blank.error("'\(blank.key)' \(blank.isEmpty ? "has no value" : "is empty")")
+    }
     if found.isEmpty { throw error("missing key: one of \(names.map { "'\($0)'" }.joined(separator: ", "))") }
     if found.count > 1 {
       throw found[1].error("'\(found[1].key)' cannot be combined with '\(found[0].key)'", atKey: true, hint: hint)
@@ -308,13 +317,13 @@ extension ClusterConfiguration.HTTPCheck {
         "A Unix socket to connect to instead of the URL's host."),
       Key("method", \.method, methodFormat, example: "HEAD", "The HTTP method. Default: `GET`."),
       Key(
-        "host", \.host, .optional(.string("a host name") { $0.isVisibleASCII }), example: "www.example.com",
+        "host", \.host, .optional(hostFormat), example: "www.example.com",
         "The Host header, and the name that the certificate must have. Default: the URL's host."),
       Key(
         "verify", \.verifies, .boolean, example: "false",
         "`false`: accept any certificate, not only those issued by a certificate authority that this host trusts."),
       Key(
-        "status", \.statuses, .oneOrMore(statusFormat), example: "[200, 204]",
+        "status", \.statuses, .list(of: statusFormat), example: "[200, 204]",
         "The status codes that count as success: one, or a list with ranges, `[200-299, 401]`."),
       Key("body", \.body, .optional(.anyText), example: "OK", "A string that the response body must contain."),
     ],
@@ -354,6 +363,11 @@ extension ClusterConfiguration.HTTPCheck {
   } write: { check in
     check.url.yaml
   }
+
+  private static let hostFormat: Format<String> = .string(
+    "a host name",
+    hint: { text in text.contains("/") ? "leave out the scheme and the path: 'www.example.com'" : nil },
+    accepts: { text in text.isVisibleASCII && !text.contains("/") })
 
   static let methodFormat = Format.string("an HTTP method in capital letters") { text in
     text.allSatisfy { ("A"..."Z").contains($0) }
@@ -450,7 +464,7 @@ extension ClusterConfiguration.SwarmCheck {
 private func dockerSocketKey<Check>(_ property: any WritableKeyPath<Check, String> & Sendable) -> Key<Check> {
   let standard = ClusterConfiguration.DockerCheck.standardSocket
   let format = Format<String>.text("'on' or the path of Docker's socket") { text in
-    if ["on", "true", "yes"].contains(text.lowercased()) { return standard }
+    if text.yamlBoolean == true { return standard }
     return text.isAbsolutePath ? text : nil
   }
   return Key("socket", property, format, example: standard, "The path of Docker's socket. Default: `\(standard)`.")

@@ -27,7 +27,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
         "Time between advertisements, `10ms` to `40.95s`. After just over three intervals without an "
           + "advertisement, another node takes over. Default: `1s`. Use a shorter one only with `connections: keep`."),
       Key(
-        "track", \.trackers, .list(of: trackerFormat, mayBeEmpty: true), example: "[docker, proxy]",
+        "track", \.trackers, .list(of: trackerFormat), example: "[docker, proxy]",
         "The trackers that apply to this virtual router."),
       Key(
         "verify", \.verify, .optional(ClusterConfiguration.VerifyOptions.format), example: "{tcp: 443}",
@@ -121,7 +121,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
     }
     return .text(password)
   } write: { password in
-    valid(password.text).text.yaml
+    valid(password.text).text.yamlString
   }
 }
 
