@@ -159,6 +159,11 @@ import Testing
     #expect(broken.count == 1 && broken[0].contains("invalid YAML"), "\(broken)")
   }
 
+  @Test func anApostropheIsText() throws {
+    let cluster = try configuration(withTracker("script: [/bin/x, it’s]"))
+    #expect(cluster.trackers[0].kind == .script(.program(path: "/bin/x", arguments: ["it’s"])))
+  }
+
   @Test func aCodeFenceIsNamed() {
     #expect(diagnostics(of: "```yaml\n" + clusterFile() + "```\n") == ["1:1: error: a Markdown code fence is not YAML"])
   }

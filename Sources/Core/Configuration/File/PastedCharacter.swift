@@ -5,11 +5,11 @@ struct PastedCharacter {
   private let name: String
   private let hint: String
 
-  /// Nil for all other characters, including the joiners that emoji and some scripts need.
+  /// Nil for all other characters, including the apostrophe (U+2019), and the joiners that emoji and some scripts need.
   init?(_ scalar: Unicode.Scalar) {
     self.scalar = scalar
     switch scalar.value {
-    case 0xab, 0xbb, 0x2018...0x201f, 0x2039, 0x203a:
+    case 0xab, 0xbb, 0x2018, 0x201a...0x201f, 0x2039, 0x203a:
       name = "a typographic quote"
       hint = "use straight quotes (\" or '); to keep the character, put the whole value in straight quotes"
     case 0xa0, 0x2007, 0x202f:
