@@ -46,21 +46,3 @@ int clinux_receive_descriptor(int socket, unsigned char *byte) {
   memcpy(&descriptor, CMSG_DATA(&rights.header), sizeof descriptor);
   return descriptor;
 }
-
-void clinux_identify_senders(int socket) { setsockopt(socket, SOL_SOCKET, SO_PASSCRED, &(int){1}, sizeof(int)); }
-
-ssize_t clinux_receive_with_sender(int socket, void *buffer, size_t size, pid_t *sender) {
-  // The credentials come first, and leave no room for descriptors.
-  union {
-    struct cmsghdr header;
-    char bytes[CMSG_SPACE(sizeof(struct ucred))];
-  } control = {0};
-  struct iovec part = {buffer, size};
-  struct msghdr message = {
-    .msg_iov = &part, .msg_iovlen = 1, .msg_control = &control, .msg_controllen = sizeof control};
-  ssize_t count = recvmsg(socket, &message, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
-  struct ucred credentials = {0};
-  if (control.header.cmsg_type == SCM_CREDENTIALS) memcpy(&credentials, CMSG_DATA(&control.header), sizeof credentials);
-  *sender = credentials.pid;
-  return count;
-}

@@ -35,14 +35,9 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   /// An eventfd that interrupts the wait of ``receive(until:)`` when a message is queued.
   private let wakeUp = eventfd(0, CInt(EFD_CLOEXEC | EFD_NONBLOCK))
   private let queue = Mutex<[JobMessage<Sent>]>([])
-  /// The process that has sent the last packet; 0 if it is unknown. The socket's peer is systemd or the launcher.
-  private let sender: Atomic<pid_t> = Atomic(0)
 
   /// - Parameter socket: of the type SOCK_SEQPACKET. It is closed with the channel.
-  init(_ socket: CInt) {
-    self.socket = socket
-    clinux_identify_senders(socket)
-  }
+  init(_ socket: CInt) { self.socket = socket }
 
   /// A channel without a helper. It drops all messages, and receives nothing: poll(2) ignores a negative descriptor.
   static var disconnected: JobChannel { JobChannel(-1) }
@@ -68,15 +63,6 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   /// Closes the sending direction, so that the other side receives ``Reception/closed``.
   func finish() { shutdown(socket, CInt(SHUT_WR)) }
 
-  /// The CPU time that the other process has used; nil before its first packet, and after its end.
-  var senderCPUTime: Duration? {
-    let process: pid_t = sender.load(ordering: .relaxed)
-    var clock: clockid_t = 0
-    var time = timespec()
-    guard process > 0, clock_getcpuclockid(process, &clock) == 0, clock_gettime(clock, &time) == 0 else { return nil }
-    return .seconds(time.tv_sec) + .nanoseconds(time.tv_nsec)
-  }
-
   /// Whether ``receive(until:)`` has something to return at once.
   var hasInput: Bool {
     var watched = pollfd(fd: socket, events: Int16(POLLIN), revents: 0)
@@ -101,11 +87,9 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   }
 
   private func read() -> Reception {
-    var process: pid_t = 0
     let bytes = [UInt8](unsafeUninitializedCapacity: Self.maxPacketSize) { buffer, count in
-      count = max(0, clinux_receive_with_sender(socket, buffer.baseAddress, buffer.count, &process))
+      count = max(0, recv(socket, buffer.baseAddress, buffer.count, CInt(MSG_DONTWAIT)))
     }
-    sender.store(process, ordering: .relaxed)
     if bytes.isEmpty { return .closed }
     if bytes.count == 1 { return .heartbeat }
     if let message = try? JSON.decode(JobMessage<Received>.self, from: bytes) { return .message(message) }

@@ -357,6 +357,24 @@ struct EngineTrackerTests {
     try await server.close()
   }
 
+  @Test(
+    "docker with a container: the last health stands while the request for details fails or hangs",
+    arguments: [("unhealthy", false), ("healthy", true), ("", true)], [false, true])
+  func failedDetails(last: (health: String, isHealthy: Bool), hangs: Bool) async throws {
+    let directory = try TemporaryDirectory()
+    let list = #"[{"Id":"only-container","Names":["/web"],"State":"running","Status":"Up"}]"#
+    let details = #"{"State":{"Health":{"Status":"\#(last.health)"}}}"#
+    let server = try await engine(directory) { .answer(200, $0.hasPrefix("/containers/json") ? list : details) }
+    let engine = Engine(socket: "\(directory.path)/\(Self.socket)")
+    #expect(try await engine.containers(of: .container("web")).map(\.isHealthy) == [last.isHealthy])
+    server.answer { request in
+      if request.target.hasPrefix("/containers/json") { return .answer(200, list) }
+      return hangs ? .silence : .answer(500, "")
+    }
+    #expect(try await engine.containers(of: .container("web")).map(\.isHealthy) == [last.isHealthy])
+    try await server.close()
+  }
+
   // MARK: Swarm
 
   private static func info(_ state: String = "active", control: Bool = true, error: String = "") -> String {

@@ -17,9 +17,3 @@ void clinux_send_descriptor(int socket, unsigned char byte, int descriptor);
 /// Waits for a message of `clinux_send_descriptor`. Returns the descriptor, which is closed on exec, or -1 at the end
 /// of the connection and for other messages.
 int clinux_receive_descriptor(int socket, unsigned char *byte);
-
-/// Makes the kernel record the sender of each packet that arrives on a Unix socket. unix(7)
-void clinux_identify_senders(int socket);
-
-/// Like recv(2) without blocking, on a socket of `clinux_identify_senders`. `sender` becomes 0 if it is unknown.
-ssize_t clinux_receive_with_sender(int socket, void *buffer, size_t size, pid_t *sender);

@@ -21,6 +21,7 @@ public struct Engine: Sendable {
 
   let socket: String
   let socketGuard: DockerSocketGuard
+  let healthMemory: HealthMemory = HealthMemory()
   private let timeout: Duration
 
   /// - Parameter timeout: of each request. The default is long, because a stopped dockerd keeps each request that
@@ -55,8 +56,9 @@ public struct Engine: Sendable {
     try await decode([Container].self, from: "/containers/json?all=true&\(Self.query(filters))")
   }
 
-  func details(of container: Container.ID) async throws(ConnectionFailure) -> ContainerDetails {
-    try await decode(ContainerDetails.self, from: "/containers/\(container)/json")
+  func details(of container: Container.ID, timeout: Duration? = nil) async throws(ConnectionFailure) -> ContainerDetails
+  {
+    try DockerJSON.decode(ContainerDetails.self, from: try await get("/containers/\(container)/json", timeout: timeout))
   }
 
   /// Docker's recent events, oldest first. Docker keeps only its last 256 events.

@@ -47,17 +47,8 @@ extension Engine {
       // Docker's filter is a regular expression, in which a name's dots match any character.
       let matches = try await containers(["name": ["^/?\(name)$"]])
       guard let container = matches.first(where: { $0.isNamed(name) }) else { return [] }
-      return [await addingHealth(to: container)]
+      return [await healthMemory.completing(container, asking: self)]
     }
-  }
-
-  /// Podman's list says nothing about a container's health, so its details must. If a proxy for the socket refuses that
-  /// request, the list alone decides.
-  private func addingHealth(to listed: Container) async -> Container {
-    guard listed.isRunning, !listed.hasHealthCheck else { return listed }
-    var container = listed
-    if let health = try? await details(of: listed.id).state?.health { container.add(health) }
-    return container
   }
 
   /// The lifecycles of these containers, from Docker's recent events. Only the events show that a container is
