@@ -71,6 +71,8 @@ public struct Helper {
       let deadline = channel.hasInput ? .now() + HelperWatch.heartbeatInterval : nextTimer
 
       switch channel.receive(until: deadline) {
+      // After a stall, vipd may have given the job to another helper.
+      case .message where channel.isAbandoned: return finish()
       case .message(let message): start(message)
       case .unknown(let job): refuseUnknown(job)
       case .heartbeat: hooks.broadcast(.heartbeat)

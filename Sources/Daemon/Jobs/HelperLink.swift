@@ -132,7 +132,7 @@ extension HelperLink {
         handleStalls(&watch)
         if jobs.isEmpty { disconnect(&watch) }
       case .timeout:
-        watch.timerFired(at: .now(), cpuTime: channel.senderCPUTime)
+        watch.timerFired(at: .now())
         handleSilence(&watch)
       case .closed: disconnect(&watch, because: "it has exited")
       }

@@ -6,8 +6,8 @@ import NetworkTypes
 /// It adds up the intervals that it has waited, instead of comparing times: if the whole host is paused, the helper is
 /// not to blame.
 ///
-/// A helper that hangs is replaced at once. One that is only slow is not, because on a busy host a new one would take
-/// even longer. Its checks fail after the same silence in both cases.
+/// A silent helper is replaced at once, unless it has recently been slow to start or to answer: on a busy host, a new
+/// one would take even longer. Its checks fail after the same silence in both cases.
 struct HelperWatch {
   /// A helper sends a heartbeat this often. A helper that keeps exiting is started this often too.
   static let heartbeatInterval = Duration.seconds(1)
@@ -40,13 +40,11 @@ struct HelperWatch {
   private(set) var silence = Duration.zero
   /// For how long no helper has worked.
   private(set) var outage = Duration.zero
-  /// When ``timerFired(at:cpuTime:)`` is due.
+  /// When ``timerFired(at:)`` is due.
   private(set) var deadline: Instant
   private var lastStart: Instant
   /// For how much longer the helper counts as slow.
   private var remainingSlowPeriod: Duration = .zero
-  /// The helper's CPU time at the last timer of the present silence.
-  private var lastCPUTime: Duration?
 
   init(at now: Instant) {
     deadline = now
@@ -88,17 +86,13 @@ struct HelperWatch {
     let delay: Duration = if case .starting(let time) = phase { time } else { silence }
     let isLate: Bool = delay >= Self.slowHeartbeat
     remainingSlowPeriod = isLate ? Self.slowPeriod : max(.zero, remainingSlowPeriod - Self.heartbeatInterval)
-    lastCPUTime = nil
     phase = .running
     silence = .zero
     if now - lastStart >= Self.minWorkingTime { outage = .zero }
     deadline = now + Self.heartbeatInterval
   }
 
-  /// - Parameter cpuTime: what the helper has used so far; nil if that is unknown.
-  mutating func timerFired(at now: Instant, cpuTime: Duration? = nil) {
-    if let cpuTime, let lastCPUTime, cpuTime > lastCPUTime { remainingSlowPeriod = Self.slowPeriod }
-    lastCPUTime = cpuTime
+  mutating func timerFired(at now: Instant) {
     silence += Self.heartbeatInterval
     outage += Self.heartbeatInterval
     if case .starting(let time) = phase { phase = .starting(time + Self.heartbeatInterval) }

@@ -69,6 +69,12 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
     return poll(&watched, 1, 0) > 0
   }
 
+  /// Whether the other process has closed its socket, even if messages are still waiting.
+  var isAbandoned: Bool {
+    var watched = pollfd(fd: socket, events: 0, revents: 0)
+    return poll(&watched, 1, 0) > 0
+  }
+
   /// Sends the queued messages, and blocks until something arrives or `deadline` has passed. For one thread only.
   func receive(until deadline: Instant) -> Reception {
     while true {

@@ -33,22 +33,21 @@ struct HelperWatchTests {
     #expect(watch.outage == .seconds(12))
   }
 
-  /// The seconds of silence until the helper is replaced, if it uses this much CPU time in each.
-  private func patience(of watch: HelperWatch, using cpuTime: Duration = .zero) -> Int? {
+  /// The seconds of silence until the helper is replaced.
+  private func patience(of watch: HelperWatch) -> Int? {
     var watch = watch
-    return (1...100).first { second in
-      watch.timerFired(at: watch.deadline, cpuTime: .seconds(1) + cpuTime * second)
+    return (1...100).first { _ in
+      watch.timerFired(at: watch.deadline)
       return watch.mustReplace(shortestTimeout: .seconds(3))
     }
   }
 
-  @Test("A helper that is starting or uses CPU time gets 30 s, and one that stands still does not")
+  @Test("A helper that is starting gets 30 s, and one that was punctual does not")
   func progress() {
     var watch = HelperWatch(at: begin)
     watch.started(at: begin)
     #expect(patience(of: watch) == 30)
     watch.heartbeatArrived(at: begin)
-    #expect(patience(of: watch, using: .microseconds(1)) == 30)
     #expect(patience(of: watch) == 2)
   }
 

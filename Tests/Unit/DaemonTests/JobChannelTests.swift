@@ -36,6 +36,17 @@ import Testing
     #expect(transfer(from: sender, to: receiver) == [])
   }
 
+  @Test("A channel is abandoned when the other side closes it, but not when that side only ends its messages")
+  func abandoned() {
+    let ends = socketPair()
+    let receiver = JobChannel<Int, Int>(ends[1])
+    write(ends[0], " ", 1)
+    shutdown(ends[0], CInt(SHUT_WR))
+    #expect(!receiver.isAbandoned)
+    close(ends[0])
+    #expect(receiver.isAbandoned)
+  }
+
   /// Sends the waiting messages, and returns the serials of those that arrive.
   private func transfer(from sender: JobChannel<Int, Int>, to receiver: JobChannel<Int, Int>) -> [Int] {
     _ = sender.receive(until: .now())
