@@ -64,6 +64,11 @@ struct ScriptCommandTests {
       "systemctl stop keepalived", "  pidof nginx || /usr/bin/systemctl stop keepalived.service",
       "service keepalived stop",
       "/etc/init.d/keepalived stop", "killall -9 keepalived", "pkill keepalived;", "kill $(cat /run/keepalived.pid)",
+      #"pkill -f "keepalived""#, "ps -ef | grep [k]eepalived | awk '{print $2}' | xargs kill", "S=keepalived",
+      "ps ax | awk '/keepalived/{print $1}' | xargs kill", "docker stop lb_keepalived_1", "pidof keepalived",
+      "echo down; pkill keepalived", "echo down||pkill keepalived", "echo keepalived | xargs pkill",
+      #"echo "$(pkill keepalived)""#, #"echo "a # b" && pkill keepalived"#, "[ $# = 0 ] && pkill keepalived",
+      "echo down\r\npkill keepalived\r",
     ])
   func stopsKeepalived(_ line: String) {
     #expect(ScriptText("#!/bin/sh\n\(line)\n").dependenceOnKeepalived(isTracker: true)?.contains("exit 1") == true)
@@ -74,6 +79,8 @@ struct ScriptCommandTests {
     "# systemctl stop keepalived", "systemctl stop nginx >>/var/log/keepalived.log",
     "killall -0 haproxy; logger keepalived",
     "service nginx start 2>/etc/keepalived/log", "pidof -x /etc/keepalived/other.sh",
+    "exit 1 # not; pkill keepalived", "cd /etc/keepalived", #"echo "$(date) stop keepalived; now" | tee -a $LOG"#,
+    "if true; then /usr/bin/logger -t keepalived down >&2; fi", "pidof nginx || echo keepalived moves",
   ])
   func onlyMentionsKeepalived(_ line: String) {
     #expect(ScriptText(line).dependenceOnKeepalived(isTracker: true) == nil)

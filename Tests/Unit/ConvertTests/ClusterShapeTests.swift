@@ -237,7 +237,7 @@ struct ClusterShapeTests {
   @Test("Hosts whose names differ only in characters that are not allowed stay apart")
   func similarNames() {
     let hosts = ["a+b", "a-b"].map { name in
-      let text = instance("eth0", "10.0.1.9/24").replacing(";", with: "\n")
+      let text = instance("eth0", "10.0.1.9/24").replacing("@a ", with: "").replacing(";", with: "\n")
       return KeepalivedHost(
         name: name, file: KeepalivedFile(reading: KeepalivedSource(file: name, text: text), configurationID: name))
     }
@@ -267,7 +267,8 @@ struct ClusterShapeTests {
   @Test("One VRID serves both families")
   func twoFamilies() throws {
     let (cluster, findings) = try convert(
-      instance("eth0", "10.0.1.9/24") + instance("eth0", "fd01::9/64"), own: ["10.0.1.N", "fd01::N"])
+      instance("eth0", "10.0.1.9/24") + instance("eth0", "fd01::9/64").replacing("instance eth0", with: "instance v6"),
+      own: ["10.0.1.N", "fd01::N"])
     #expect(cluster.virtualRouters.map(\.advertisedVRID.rawValue) == [9, 9])
     #expect(findings.contains("link-local address first: stop keepalived on all hosts first"))
   }

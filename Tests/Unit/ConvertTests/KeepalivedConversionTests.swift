@@ -335,6 +335,83 @@ struct KeepalivedConversionTests {
       "\(conversion.findings)")
   }
 
+  @Test(
+    "What would not do the same under vipd is refused, and the advised edit converts",
+    arguments: [
+      ("", "static_ipaddress { 10.0.9.1/24 }", "remove the block", "static_ipaddress { 10.0.9.1/24 }", "", "vrid: 12"),
+      ("", "static_routes { 10.9.0.0/16 dev eth0 }", "remove the block", "10.9.0.0/16 dev eth0", "", "vrid: 12"),
+      (
+        "track_file { f }", "track_file f {\nfile /run/f\nweight -10\n}", "write `weight 1`", "weight -10", "weight 1",
+        "holds: weight"
+      ),
+      (
+        "track_file { f weight 9 }", "track_file f { file /run/f }", "write `weight 1`", "weight 9", "weight 1",
+        "holds: weight"
+      ),
+      (
+        "track_process { p }", "vrrp_track_process p {\nprocess a\ndelay 5\n}", "remove the line", "delay 5", "",
+        "process: a"
+      ),
+      (
+        "", "vrrp_track_process p {\nprocess a\nterminate_delay 5\n}", "`pgrep -x NAME`",
+        "vrrp_track_process p {\nprocess a\nterminate_delay 5\n}\nvrrp_instance VI_1 {",
+        "vrrp_script p {\nscript \"pgrep -x a\"\nfall 5\n}\nvrrp_instance VI_1 {\ntrack_script { p }", "fall: 5"
+      ),
+      (
+        "", "vrrp_instance  VI_1 {\ninterface eth0\nvirtual_router_id 13\nvirtual_ipaddress { 10.0.10.40/24 }\n}",
+        "rename it", "  VI_1", " VI_2", "10.0.10.40/24"
+      ),
+      ("@lb1 priority 222", "", "pass that host as lb1=n1.conf", "@lb1 priority 222", "", "priority: 200"),
+      ("@^lb1 nopreempt", "", "only the condition", "@^lb1", "", "preempt: false"),
+      ("notify_master /up \\\n daemon", "", "join the lines", "\\\n", "", "user: daemon"),
+      ("$A", "$A=accept # a \\\nnopreempt", "remove the comment", "# a ", "", "preempt: false"),
+      ("notify_master \"/up a", "", "close it", "/up a", "/up a\"", "[/up, a]"),
+      (
+        "version 2\nauthentication {\nauth_type PASS\nauth_pass ab{cd\n}", "", "remove it, and what follows", "{cd", "",
+        "password: ab\n"
+      ),
+    ] as [(String, String, String, String, String, String)])
+  func refusal(keys: String, more: String, advice: String, old: String, new: String, result: String) {
+    let files = three(keys: keys, more: more)
+    let refused = convert(files)
+    #expect(refused.configuration == nil)
+    #expect(refused.findings.contains { $0.severity == .error && $0.message.contains(advice) }, "\(refused.findings)")
+    let cured = convert(files.map { $0.replacing(old, with: new) })
+    #expect(cured.text.contains(result), "\(cured.text) \(cured.findings)")
+  }
+
+  @Test("A file with conditions converts once all their hosts are given")
+  func conditionsOfAllHosts() {
+    let files = three(keys: "@n3 priority 222")
+    #expect("\(convert(Array(files.prefix(2))).findings)".contains("error: @n3: no given host"))
+    #expect(convert(files).configuration?.nodes.map(\.priority.rawValue) == [222, 200, 150])
+  }
+
+  @Test("Only the first script of each notify keyword counts")
+  func secondHook() {
+    let conversion = convert(three(keys: "notify_master /one\nnotify_master /two\nnotify_backup /three"))
+    #expect(conversion.text.matches(of: /run: \[(\S+)\]/).map(\.1) == ["/one", "/three"])
+    #expect(conversion.text.contains("notify_master: keepalived uses only the first"))
+  }
+
+  @Test(
+    "Strict mode overrides `state MASTER` and preempt_delay",
+    arguments: [
+      ("strict_mode\nstate MASTER\nnopreempt", "false"), ("state MASTER\nnopreempt", "{after: 3s}"),
+      ("strict_mode\npreempt_delay 30", "{after: 3s}"),
+    ])
+  func strictPreemption(keys: String, preempt: String) {
+    #expect(convert(three(keys: keys)).text.contains("preempt: \(preempt)"))
+  }
+
+  @Test(
+    "An invisible character makes a keyword unknown, and is named",
+    arguments: [("\u{a0}", "no-break space"), ("\u{feff}", "byte order mark")])
+  func invisibleCharacter(character: String, name: String) {
+    let text = convert(three(keys: "\(character)nopreempt")).text
+    #expect(text.contains(name) && text.contains("preempt: {after: 3s}"))
+  }
+
   @Test("In keepalived, state MASTER without a priority means 255")
   func masterWithoutPriority() {
     let conversion = convert([instance(1, priority: "", state: "MASTER"), instance(2), instance(3)])
@@ -422,7 +499,7 @@ struct KeepalivedConversionTests {
   @Test(
     "A check that stops keepalived is an error, and an ordinary one needs no warning",
     arguments: [
-      ("/usr/bin/systemctl stop keepalived", true), ("/usr/bin/killall -q -0 keepalived", false),
+      ("/usr/bin/systemctl stop keepalived", true), ("/usr/bin/killall -q -0 keepalived", true),
       ("/opt/check -0", false),
     ])
   func scriptFindings(command: String, isFatal: Bool) {

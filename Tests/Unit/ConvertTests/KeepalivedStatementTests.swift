@@ -33,17 +33,32 @@ struct KeepalivedStatementTests {
         == "a b { d e }; g { h }; i { j 1; k 2 }")
   }
 
-  @Test("Quotes keep spaces and comment characters, and adjacent parts form one word")
+  @Test("In a command, quotes keep spaces and comment characters, and adjacent parts form one word")
   func quotes() {
-    let file = read("x abcd\" efg h jkl \"mnop 'a \"b\" c' \"#!\" \\\"q\\\" \"tab\\there\"")
-    #expect(file.statements[0].words == ["x", "abcd efg h jkl mnop", "a \"b\" c", "#!", "\"q\"", "tab\there"])
+    let file = read("script abcd\" efg h jkl \"mnop 'a \"b\" c' \"#!\" \\\"q\\\" \"tab\\there\"")
+    #expect(file.statements[0].words == ["script", "abcd efg h jkl mnop", "a \"b\" c", "#!", "\"q\"", "tab\there"])
   }
 
-  @Test("Continued lines become one statement with the number of the first line")
-  func continued() {
-    let file = read("a\nscript x \\\n  y \\\n  z\nb")
-    #expect(file.statements.map(\.words) == [["a"], ["script", "x", "y", "z"], ["b"]])
-    #expect(file.statements.map(\.place.line) == [1, 2, 5])
+  @Test(
+    "In other settings, the comment is cut first, only double quotes count, and a no-break space is a letter",
+    arguments: [
+      ("it's # old", ["it's"]), ("'pass!wd'", ["'pass"]), (#""ab\cd""#, [#"ab\cd"#]), ("a\\#b", ["a#b"]),
+      (#""a#{b" ! c"#, ["a#{b"]), (#"a"b c"d"#, ["a", "b c", "d"]), ("a\u{a0}b\u{a0}", ["a\u{a0}b\u{a0}"]),
+      ("a\r", ["a"]), ("a # b\u{2028}c", ["a"]),
+    ])
+  func settings(written: String, words: [String]) {
+    let file = read("auth_pass \(written)\n")
+    #expect(file.statements.map(\.words) == [["auth_pass"] + words] && file.findings.isEmpty)
+  }
+
+  @Test("A backslash at the end of a comment continues nothing")
+  func backslashInComment() {
+    #expect(outline("# old \\\na\nb ! D:\\\nc") == "a; b; c")
+  }
+
+  @Test("A comment does not end a parameter's definition, but an empty line does")
+  func endOfDefinition() {
+    #expect(outline("$A=a \\\n# note\nb \\\n\nc\n$A") == "c; a; b")
   }
 
   @Test(
@@ -108,7 +123,7 @@ struct KeepalivedStatementTests {
 
   @Test(
     "Included files are read in place, and positions name their files",
-    arguments: ["include \"more.conf\"", "include\tmore.conf", "include  more.conf"])
+    arguments: ["include more.conf # note", "include\tmore.conf", "include  more.conf"])
   func includes(line: String) {
     let file = read("a\n\(line)\nb", include: ["more.conf": "c {\n d\n}"])
     #expect(outline(file.statements) == "a; c { d }; b")

@@ -1,47 +1,58 @@
 // Finds lines in a script that control keepalived or look for it. They stop working once vipd has replaced keepalived.
+// There are too many ways to stop a daemon to list them, so every mention counts that is not known to be harmless.
 
-/// The lines of a script that concern keepalived, without indentation.
+/// A script, as far as it concerns keepalived.
 public struct ScriptText: Sendable {
-  private let linesAboutKeepalived: [Substring]
+  /// The first line that mentions keepalived outside comments, paths, and messages, without its indentation.
+  private let lineAboutKeepalived: Substring?
 
   /// - Parameter text: a script's file, or a command line.
   public init(_ text: String) {
-    // Matches commands such as `systemctl stop keepalived` and `pidof keepalived`.
-    let action =
-      #/(systemctl|service|init\.d|killall|pkill|kill|pidof|pgrep)\b[^;&|>"']*\bkeepalived(\.service|\.pid)?(\s|$|[;&|)`"'])/#
-    let leadingEcho = #/^echo("[^"]*"|'[^']*'|[^;&|"'])*/#
-    linesAboutKeepalived = Self.candidates(in: text).filter { $0.replacing(leadingEcho, with: "").contains(action) }
-  }
-
-  /// The lines that mention keepalived, except comments. The text may be a large log that the command names, so the
-  /// slow regular expressions must see only these.
-  static func candidates(in text: String) -> [Substring] {
-    let lines = text.split(separator: "\n").filter { $0.contains("keepalived") }
-    return lines.map { line in line.drop(while: \.isWhitespace) }.filter { !$0.hasPrefix("#") }
-  }
-
-  /// The first line that stops keepalived, in quotes; nil if there is none. `killall -0` only looks for it.
-  public var lineThatStopsKeepalived: String? {
-    let stop = #/(\bstop|kill(all)?)\b[^;&|]*keepalived|keepalived\s+stop/#
-    let harmlessSignal = #/kill[^;&|]*\s-(s\s+)?(0|1|(SIG)?(HUP|USR[12]))\s[^;&|]*keepalived/#
-    return linesAboutKeepalived.first { $0.contains(stop) && !$0.contains(harmlessSignal) }.map(Self.shown)
+    lineAboutKeepalived = Self.candidates(in: text).first { line in
+      Self.pipelines(in: line).flatMap(Self.code).contains(where: Self.mentionsKeepalived)
+    }
   }
 
   /// What to change if the script controls keepalived or looks for it; nil if it does not.
   ///
   /// - Parameter isTracker: false for a hook or an alert, whose exit status moves nothing.
   public func dependenceOnKeepalived(isTracker: Bool) -> String? {
-    if let line = lineThatStopsKeepalived {
-      let remedy =
-        isTracker
-        ? "find the command that stops keepalived, replace it with `exit 1`, and exit with 0 while all is well"
-        : "remove it, and use a tracker to detect the failure"
-      return "\(line) no longer moves the address (\(remedy))"
-    }
-    return linesAboutKeepalived.first.map {
-      "\(Self.shown($0)) concerns a keepalived that will no longer run (remove that)"
-    }
+    guard let line = lineAboutKeepalived else { return nil }
+    let remedy =
+      isTracker
+      ? "replace it with `exit 1`, and exit with 0 while all is well"
+      : "remove it, and use a tracker to detect the failure"
+    return "\(String(line.prefix(80)).quoted) mentions keepalived, and stopping that no longer moves the address "
+      + "(if a command stops keepalived, \(remedy); remove any other mention)"
   }
 
-  private static func shown(_ line: Substring) -> String { String(line.prefix(80)).quoted }
+  /// The lines that may mention keepalived, also as `grep [k]eepalived`. The text may be a large log that the command
+  /// names, so the slow regular expressions must see only these.
+  static func candidates(in text: String) -> [Substring] {
+    let lines = text.split { $0 == "\n" || $0 == "\r\n" }.filter { $0.contains("eepalived") }
+    return lines.map { line in line.drop(while: \.isWhitespace) }.filter { !$0.hasPrefix("#") }
+  }
+
+  /// The parts of a line between `;`, `&`, `&&`, and `||`, up to its comment.
+  private static func pipelines(in line: Substring) -> [Substring] {
+    let pipelineOrComment = #/\s*[#].*|\|\||(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|>&|\S[#]|\|(?!\|)|[^;&|#])+/#
+    return line.matches(of: pipelineOrComment).map(\.output).filter { $0.prefixMatch(of: /\s*#/) == nil }
+  }
+
+  /// The parts of a pipeline that can do something. If it only prints a message, those are its command substitutions.
+  private static func code(in pipeline: Substring) -> [Substring] {
+    let commands = pipeline.matches(of: #/(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^|])+/#).map(\.output)
+    let printer = #/\s*(?:(?:then|else|do|[{(]|\S+\))\s+)*(?:[\w/]*/)?(?:echo|printf|logger|tee|mailx?|wall)\s/#
+    let isMessage = commands.allSatisfy { $0.prefixMatch(of: printer) != nil }
+    return isMessage ? pipeline.matches(of: /\$\([^)]*|`[^`]*`?/).map(\.output) : [pipeline]
+  }
+
+  /// Whether a word has keepalived's name. A path counts only if it stands for the daemon: its program, its init
+  /// script, its unit, or its PID file. `/keepalived/` is a pattern of awk or sed.
+  private static func mentionsKeepalived(_ code: Substring) -> Bool {
+    let words = code.replacing("[k]", with: "k").split { $0.isWhitespace || "<>(){}\"'`=|;&".contains($0) }
+    let pathOfDaemon = #/(?:^|init\.d|rc\.d|bin)/keepalived/?$|\.(?:pid|service)$/#
+    return words.contains { word in word.contains("keepalived") && (!word.contains("/") || word.contains(pathOfDaemon))
+    }
+  }
 }

@@ -69,11 +69,15 @@ struct ElectionConverter {
   /// The preemption of the best host, which is the one that comes back and preempts.
   func preemption(at interval: AdvertisementInterval) -> Preemption {
     let best = router.members[0]
-    for member in router.members where member.instance.isInitialMaster {
-      let restrictsPreemption = !member.instance.preempts || member.instance.preemptDelay > 0
+    for member in router.members where member.preemption == .immediate {
+      let restrictsPreemption = !member.groupLeader.preempts || member.groupLeader.preemptDelay > 0
       guard restrictsPreemption else { continue }
+      let ignored =
+        member.startsAsMaster
+        ? "nopreempt and preempt_delay with 'state MASTER'"
+        : "nopreempt with priority 255, and preempt_delay in strict mode"
       log.note(
-        "keepalived ignores nopreempt and preempt_delay with 'state MASTER'", about: "\(member.host.name)",
+        "keepalived ignores \(ignored)", about: "\(member.host.name)",
         at: member.instance.place)
     }
     for member in router.members where member.preemption != best.preemption {

@@ -34,12 +34,17 @@ struct HostInstance {
   var priority: Int { min(groupLeader.effectivePriority, KeepalivedSettings.maxBackupPriority) }
 
   var preemption: Preemption {
-    let leader = groupLeader
-    // In keepalived, `nopreempt` and `preempt_delay` work only with `state BACKUP`.
-    if leader.isInitialMaster { return .immediate }
-    guard leader.preempts else { return .never }
-    return leader.preemptDelay > 0 ? .after(Duration(roundingSeconds: leader.preemptDelay)) : .immediate
+    let leader = HostInstance(host: host, instance: groupLeader)
+    // In keepalived, `nopreempt` and `preempt_delay` work only with `state BACKUP`, and the latter not in strict mode.
+    if leader.startsAsMaster { return .immediate }
+    guard leader.instance.preempts else { return leader.isOwner ? .immediate : .never }
+    let delay = leader.isStrict ? 0 : leader.instance.preemptDelay
+    return delay > 0 ? .after(Duration(roundingSeconds: delay)) : .immediate
   }
+
+  /// Whether keepalived's initial state is MASTER. In strict mode, the priority decides, whatever `state` says.
+  var startsAsMaster: Bool { isStrict ? isOwner : instance.isInitialMaster }
+  private var isOwner: Bool { instance.effectivePriority == KeepalivedSettings.ownerPriority }
 
   /// The version of VRRP that keepalived sends.
   var version: Int {

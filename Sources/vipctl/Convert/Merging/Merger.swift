@@ -1,5 +1,6 @@
 import Configuration
 import NetworkTypes
+import TextOutput
 import VRRP
 
 /// Makes one cluster of the settings of all hosts: first the nodes, then each virtual router with its trackers and
@@ -20,6 +21,7 @@ struct Merger {
   let log: FindingLog
 
   func merge(_ files: [KeepalivedHost]) -> Outcome {
+    refuseUnknownConditions(in: files.map(\.file))
     let hostsWithFile = read(files)
     guard !log.hasErrors else { return .failed }
 
@@ -36,6 +38,19 @@ struct Merger {
     guard let cluster = corrected.validated(log: log) else { return .failed }
     for (router, entry) in zip(routers, cluster.virtualRouters) { reportSyncGroup(of: router, convertedTo: entry) }
     return .cluster(cluster)
+  }
+
+  /// The lines for a host that was given under another name, or not at all, would be lost.
+  private func refuseUnknownConditions(in files: [KeepalivedFile]) {
+    let names = files.map(\.configurationID)
+    for file in files {
+      for condition in file.conditions where !names.contains(condition.host) {
+        let argument = "\(condition.host)=\(file.path)".shellWord
+        log.error(
+          "no given host has this name (pass that host as \(argument); if it no longer exists, remove the line, "
+            + "or only the condition if that begins with @^)", about: "@\(condition.host)", at: condition.place)
+      }
+    }
   }
 
   private func read(_ files: [KeepalivedHost]) -> [SourceHost] {

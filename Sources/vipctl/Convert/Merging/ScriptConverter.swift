@@ -83,13 +83,12 @@ struct ScriptConverter {
     if texts.contains(where: Self.startsBackgroundJob) {
       log.warning("the background jobs of a check die when it exits (use setsid)", about: script.name, at: script.place)
     }
-    if let line = texts.lazy.compactMap({ ScriptText($0).lineThatStopsKeepalived }).first {
+    if let change = texts.lazy.compactMap({ ScriptText($0).dependenceOnKeepalived(isTracker: true) }).first {
       let neighbor = script.place.file == settings.mainFile ? "this file" : settings.mainFile
       let inCopy = "in a copy of the directory of \(neighbor), replacing any old version there; convert that copy"
       let place = inspector.isOwn(settings.mainFile) ? inCopy : "beside \(neighbor), or edit the copied script"
       log.error(
-        "\(line) cannot move the address under vipd (find the command that stops keepalived, replace it with `exit 1`, exit with 0 "
-          + "while all is well, and save the result \(place); install it on each host when that host switches to vipd, and not before)",
+        "\(change); save the result \(place); install it on each host when that host switches to vipd, and not before",
         about: script.name, at: script.place)
     } else {
       for warning in inspection.warnings { log.warning(warning, at: script.place) }

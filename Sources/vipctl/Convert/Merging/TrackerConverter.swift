@@ -176,15 +176,16 @@ struct TrackerConverter {
       )
       return Tracker(name: name, kind: .file(.init(path: file.path, holdsWeight: true)))
     }
-    if weight != 0 { log.warning("any number other than 0 counts as 1", about: file.path, at: file.place) }
-    // grep succeeds if the file (`$0`) has a number other than 0. A positive weight counts while the check passes.
-    // Other weights count while it fails, so for them the result is inverted.
-    let line = (weight > 0 ? "" : "! ") + "grep -qs '[1-9]' \"$0\""
+    if weight != 0 {
+      log.error(
+        "keepalived multiplies the file's number by the weight \(weight), and vipd cannot (write `weight 1`; when a "
+          + "host switches to vipd, make the file's writer store the product)", about: file.path, at: file.place)
+    }
+    // grep succeeds if the file (`$0`) has a number other than 0.
+    let line = "! grep -qs '[1-9]' \"$0\""
     let check = ClusterConfiguration.ScriptCheck.program(path: "/bin/sh", arguments: ["-c", line, file.path])
     scripts.warnOfTemporaryArgument(in: check.command, at: file.place)
-    var tracker = Tracker(
-      name: name, kind: .script(check),
-      weight: min(max(weight, -KeepalivedSettings.maxWeight), KeepalivedSettings.maxWeight))
+    var tracker = Tracker(name: name, kind: .script(check), weight: 0)
     tracker.user = "root"
     return tracker
   }

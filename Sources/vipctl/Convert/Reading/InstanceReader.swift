@@ -75,7 +75,7 @@ struct InstanceReader {
       instance.virtualInterface = instance.virtualInterface ?? virtualInterface(namedIn: line)
       values.logUnconverted(line, in: "vrrp_instance")
     case let keyword where keyword.hasPrefix("notify"):
-      if let hook = values.hook(line) { instance.hooks.append(hook) }
+      values.addHook(line, to: &instance.hooks)
     default:
       let isEmptyBlock = line.block?.isEmpty == true
       if !isEmptyBlock { values.logUnconverted(line, in: "vrrp_instance") }
@@ -122,7 +122,8 @@ struct InstanceReader {
   /// stands for no address.
   private func address(_ text: String, at place: KeepalivedPlace) -> InterfaceAddress? {
     guard let address = InterfaceAddress(keepalived: text) else {
-      log.error("not an IP address (write the address itself)", about: text, at: place)
+      let cure = text.unicodeScalars.contains("\u{a0}") ? "remove its no-break space" : "write the address itself"
+      log.error("not an IP address (\(cure))", about: text, at: place)
       return nil
     }
     let isUnspecified = address.ip.bytes.allSatisfy { $0 == 0 }

@@ -13,6 +13,11 @@ enum KeepalivedKeywords {
     virtual_routes auth_hmac v3_checksum_as_v2 no_virtual_ipaddress
     """)
 
+  /// Whether the first argument of a keyword is a command.
+  static func takesCommand(_ keyword: String) -> Bool {
+    ["script", "misc_path", "notify"].contains(keyword) || keyword.hasPrefix("notify_")
+  }
+
   /// What to do instead, for each keyword without an equivalent.
   static let advice = Dictionary(
     table.flatMap { severity, advice, keywords in words(keywords).map { ($0, (severity, advice)) } },
@@ -46,7 +51,9 @@ enum KeepalivedKeywords {
       "use_vmac use_vmac_addr"
     ),
     (
-      .warning, "they are removed when keepalived stops (move them to the host's network configuration first)",
+      .error,
+      "keepalived removes these when it stops, and vipd does not add them "
+        + "(move them to the host's network configuration, and remove the block)",
       "static_ipaddress static_routes static_rules"
     ),
     (
@@ -89,7 +96,13 @@ enum KeepalivedKeywords {
     ),
     (
       .warning, "not carried over (use `preempt: {after: …}`, or `rise` and `fall`)",
-      "interface_up_down_delays delay fork_delay terminate_delay"
+      "interface_up_down_delays"
+    ),
+    (
+      .error,
+      "vipd has no delay for a process, so each restart would move the address (remove the line to accept that, or "
+        + "track a vrrp_script with `pgrep -x NAME`, `rise`, and `fall` instead)",
+      "delay fork_delay terminate_delay"
     ),
     (
       .warning,

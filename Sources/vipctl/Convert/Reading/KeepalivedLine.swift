@@ -1,5 +1,5 @@
-// Preprocesses keepalived.conf: comments, continued lines, includes, conditions, parameters, and sequences. The order
-// is the same as in keepalived: see keepalived.conf(5), "Advanced configuration".
+// Preprocesses keepalived.conf: comments, includes, conditions, parameters, and sequences. The order is the same as in
+// keepalived: see keepalived.conf(5), "Advanced configuration", and its lib/parser.c.
 //
 // A condition limits a line to one host (`@host …`) or to all other hosts (`@^host …`). A parameter is defined with
 // `$NAME=VALUE`, and used as `$NAME`. A sequence (`~SEQ`, `~LST`) repeats a line.
@@ -24,6 +24,12 @@ struct KeepalivedLine: Sendable, Hashable {
   var place: KeepalivedPlace
 }
 
+/// The host that a condition (`@host` or `@^host`) names.
+struct KeepalivedCondition: Sendable, Hashable {
+  var host: String
+  var place: KeepalivedPlace
+}
+
 /// Preprocesses a file and the files that it includes.
 struct KeepalivedLineReader {
   /// The value that conditions (`@word`) compare with: the host's name up to the first dot, or the argument of
@@ -33,8 +39,11 @@ struct KeepalivedLineReader {
   let include: (_ pattern: String, _ file: String) -> [KeepalivedSource]
 
   private(set) var lines: [KeepalivedLine] = []
+  private(set) var conditions: [KeepalivedCondition] = []
   private let log: FindingLog
   private var parameters: [String: String]
+  /// The parameter whose definition goes on in the next line. No other line can be continued.
+  private var continuedParameter: String?
   /// The files that are being read, the innermost last.
   private var includeStack: [String] = []
 
@@ -61,32 +70,44 @@ struct KeepalivedLineReader {
       includeStack.removeLast()
       parameters["_PWD"] = outerDirectory
     }
-    var pending: KeepalivedLine?
-    let physical = source.text.split(omittingEmptySubsequences: false, whereSeparator: \.isNewline)
-    for (index, text) in physical.map(trimmed).enumerated() {
-      let isContinued = text.hasSuffix("\\")
-      var line = pending ?? KeepalivedLine(text: "", place: KeepalivedPlace(file: source.file, line: index + 1))
-      // The value of a parameter keeps its line breaks.
-      if pending != nil { line.text += line.text.first == "$" ? "\n" : " " }
-      line.text += text.dropLast(isContinued ? 1 : 0)
-      pending = isContinued ? line : nil
-      if !isContinued { preprocess(line) }
+    let physical = source.text.split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" }
+    for (index, line) in physical.enumerated() {
+      preprocess(line, at: KeepalivedPlace(file: source.file, line: index + 1))
     }
-    if let pending { preprocess(pending) }
+    continuedParameter = nil
   }
 
   // MARK: One line
 
-  private mutating func preprocess(_ line: KeepalivedLine) {
-    expand(String(Self.withoutComment(line.text)), at: line.place, depth: 0)
+  private mutating func preprocess(_ line: Substring, at place: KeepalivedPlace) {
+    let text = String(trimmed(Self.withoutComment(line)[...]))
+    let wasInDefinition = continuedParameter != nil
+    if let name = continuedParameter {
+      // An empty line ends a definition, but a line with only a comment does not.
+      if line.isEmpty || !text.isEmpty { define(name, as: parameters[name, default: ""] + "\n" + text) }
+    } else {
+      expand(text, at: place, depth: 0)
+    }
+    let commentEndsInBackslash = line.hasSuffix("\\") && !text.hasSuffix("\\")
+    if commentEndsInBackslash, wasInDefinition || text.contains(/^(@\S+\s+)?\$\w+=/) {
+      log.error(
+        "only some versions of keepalived continue a parameter's definition after a comment (remove the comment)",
+        at: place)
+    }
   }
 
   /// Reads the files that an `include` names. Returns false if the text is not an `include`.
   private mutating func readIncluded(_ text: String, at place: KeepalivedPlace) -> Bool {
-    let words = text.split(maxSplits: 1, whereSeparator: \.isWhitespace)
+    let words = text.split(maxSplits: 1, whereSeparator: \.isKeepalivedSpace)
     guard ["include", "includer", "includem", "includew", "includeb", "includea"].contains(words[0]), words.count == 2
     else { return false }
-    let pattern = trimmed(words[1]).trimmingQuotes
+    let pattern = String(trimmed(words[1]))
+    guard !pattern.hasPrefix("\""), !pattern.hasPrefix("'") else {
+      log.error(
+        "include \(pattern): keepalived takes the quotes for a part of the name, and includes nothing "
+          + "(remove the line; to use those files, remove the quotes)", at: place)
+      return true
+    }
     let found = include(pattern, place.file)
     for source in found { read(source) }
     guard found.isEmpty else { return true }
@@ -105,7 +126,7 @@ struct KeepalivedLineReader {
     }
     var text = String(trimmed(original[...]))
     if text.hasPrefix("@") {
-      guard let rest = textAfterCondition(text) else { return }
+      guard let rest = textAfterCondition(text, at: place) else { return }
       text = rest
     }
     if define(text) { return }
@@ -117,21 +138,28 @@ struct KeepalivedLineReader {
       return
     }
     // A relative pattern starts in the including file's directory too, and is right wherever that file was copied.
-    text.replace(#/^(?<keyword>include[rmwba]?\s+["']?)\$\{_PWD\}/+/#) { match in match.keyword }
+    text.replace(#/^(?<keyword>include[rmwba]?\s+)\$\{_PWD\}/+/#) { match in match.keyword }
     let replaced = substituted(text)
     guard replaced == text else {
-      for line in replaced.split(whereSeparator: \.isNewline) { expand(String(line), at: place, depth: depth + 1) }
+      for line in replaced.split(separator: "\n") { expand(String(line), at: place, depth: depth + 1) }
       return
     }
     guard !text.isEmpty else { return }
+    if text.hasSuffix("\\"), !text.hasPrefix("auth_pass") {
+      log.error(
+        "keepalived continues only the definition of a parameter after a backslash, and reads the next line by itself "
+          + "(join the lines)", at: place)
+    }
     if readIncluded(text, at: place) { return }
     lines.append(KeepalivedLine(text: text, place: place))
   }
 
   /// The text after a condition; nil if the condition is false.
-  private func textAfterCondition(_ text: String) -> String? {
+  private mutating func textAfterCondition(_ text: String, at place: KeepalivedPlace) -> String? {
     let isNegative = text.hasPrefix("@^")
-    let word = text.dropFirst(isNegative ? 2 : 1).prefix { !$0.isWhitespace }
+    let word = text.dropFirst(isNegative ? 2 : 1).prefix { !$0.isKeepalivedSpace }
+    guard word.endIndex < text.endIndex else { return nil }
+    conditions.append(KeepalivedCondition(host: String(word), place: place))
     let namesThisHost = word == configurationID
     let isMet = isNegative ? !namesThisHost : namesThisHost
     guard isMet else { return nil }
@@ -143,8 +171,14 @@ struct KeepalivedLineReader {
     guard text.hasPrefix("$") else { return false }
     let name = text.dropFirst().prefix { $0.isParameterCharacter }
     guard !name.isEmpty, name.endIndex < text.endIndex, text[name.endIndex] == "=" else { return false }
-    parameters[String(name)] = String(trimmed(text[text.index(after: name.endIndex)...]))
+    define(String(name), as: String(text[text.index(after: name.endIndex)...]))
     return true
+  }
+
+  private mutating func define(_ name: String, as value: String) {
+    let isContinued = value.hasSuffix("\\")
+    parameters[name] = String(trimmed(value.dropLast(isContinued ? 1 : 0)))
+    continuedParameter = isContinued ? name : nil
   }
 
   /// Replaces the first parameter that is defined. Undefined ones stay as they are.
@@ -159,7 +193,7 @@ struct KeepalivedLineReader {
       // Without braces, the name must end before a space, a comma, a parenthesis, or the end of the text: `$VIP/24` is
       // not a parameter.
       let next = text[end...].first ?? " "
-      let endsWord = next.isWhitespace || ",)".contains(next)
+      let endsWord = next.isKeepalivedSpace || ",)".contains(next)
       let isClosed = isBraced ? next == "}" : endsWord
       if isBraced, isClosed { end = text.index(after: end) }
       if isClosed, let value = parameters[String(name)] { return "\(text[..<dollar])\(value)\(text[end...])" }
@@ -168,23 +202,22 @@ struct KeepalivedLineReader {
     return text
   }
 
-  /// The text before its comment. `#` and `!` begin a comment everywhere except in quotes.
-  private static func withoutComment(_ text: String) -> Substring {
-    var quote: Character?
-    var isEscaped = false
-    for index in text.indices {
-      let character = text[index]
-      defer { isEscaped = character == "\\" && !isEscaped }
-      if isEscaped { continue }
-      if let open = quote {
-        if character == open { quote = nil }
-      } else if character == "\"" || character == "'" {
-        quote = character
-      } else if character == "#" || character == "!" {
-        return text[..<index]
+  /// The text before its comment. `#` and `!` begin one, except in double quotes and after a backslash.
+  private static func withoutComment(_ text: Substring) -> String {
+    var result = ""
+    var isQuoted = false
+    var rest = text
+    while let character = rest.popFirst() {
+      if character == "\\", let escaped = rest.popFirst() {
+        let losesBackslash = !isQuoted && "#!".contains(escaped)
+        result += losesBackslash ? "\(escaped)" : "\\\(escaped)"
+        continue
       }
+      if !isQuoted, "#!".contains(character) { break }
+      if character == "\"" { isQuoted.toggle() }
+      result.append(character)
     }
-    return text[...]
+    return result
   }
 }
 
@@ -236,21 +269,17 @@ private struct KeepalivedSequence {
 }
 
 private func trimmed(_ text: Substring) -> Substring {
-  let front = text.drop { $0.isWhitespace }
-  guard let last = front.lastIndex(where: { !$0.isWhitespace }) else { return "" }
+  let front = text.drop { $0.isKeepalivedSpace }
+  guard let last = front.lastIndex(where: { !$0.isKeepalivedSpace }) else { return "" }
   return front[...last]
 }
 
 extension Character {
+  /// Whether keepalived separates words here. It reads bytes, so a no-break space is a letter.
+  var isKeepalivedSpace: Bool { isASCII && isWhitespace }
+
   fileprivate var isParameterCharacter: Bool {
     guard isASCII else { return false }
     return isLetter || isNumber || self == "_"
-  }
-}
-
-extension Substring {
-  fileprivate var trimmingQuotes: String {
-    guard count >= 2, let first, first == last, first == "\"" || first == "'" else { return String(self) }
-    return String(dropFirst().dropLast())
   }
 }

@@ -29,12 +29,24 @@ struct KeepalivedReader {
     case "vrrp_track_process", "track_process": readProcess(statement)
     case "vrrp_track_file", "track_file": readTrackFile(statement)
     case "vrrp_sync_group": readGroup(statement)
-    case "vrrp_instance":
-      let reader = InstanceReader(definedTrackers: definedTrackers, log: log)
-      if let instance = reader.instance(statement) { settings.instances.append(instance) }
+    case "vrrp_instance": readInstance(statement)
     case "virtual_server", "virtual_server_group": log.warning(KeepalivedKeywords.loadBalancing, at: statement.place)
-    default: values.logUnconverted(statement, in: "keepalived.conf")
+    default:
+      let isEmptyList = statement.keyword.hasPrefix("static_") && statement.block?.isEmpty == true
+      if !isEmptyList { values.logUnconverted(statement, in: "keepalived.conf") }
     }
+  }
+
+  private mutating func readInstance(_ statement: KeepalivedStatement) {
+    let reader = InstanceReader(definedTrackers: definedTrackers, log: log)
+    guard let instance = reader.instance(statement) else { return }
+    if let first = settings.instances.first(where: { $0.name == instance.name }) {
+      log.error(
+        "\(first.place) already has an instance of this name, so keepalived skips this one "
+          + "(remove it; to use its addresses, rename it)", about: instance.name, at: statement.place)
+      return
+    }
+    settings.instances.append(instance)
   }
 
   private mutating func readGlobal(_ statement: KeepalivedStatement) {
@@ -86,6 +98,7 @@ struct KeepalivedReader {
     var process = KeepalivedSettings.Process(name: name, place: statement.place)
     for line in statement.lines {
       switch line.keyword {
+      case "process" where !process.command.isEmpty: values.logRepeated(line)
       case "process": process.command = Array(line.arguments)
       case "full_command": process.isFullCommand = true
       case "weight": process.weight = values.weight(line.arguments, at: line.place) ?? 0
@@ -125,7 +138,7 @@ struct KeepalivedReader {
       case "track_script", "track_process", "track_file", "track_interface":
         group.tracks += values.tracks(line, definedTrackers: definedTrackers)
       case let keyword where keyword.hasPrefix("notify"):
-        if let hook = values.hook(line) { group.hooks.append(hook) }
+        values.addHook(line, to: &group.hooks)
       default: values.logUnconverted(line, in: "vrrp_sync_group")
       }
     }

@@ -22,6 +22,9 @@ public struct KeepalivedFile: Sendable, Hashable {
   public let statements: [KeepalivedStatement]
   /// Syntax errors.
   public let findings: [KeepalivedFinding]
+  /// The value that the conditions were compared with.
+  let configurationID: String
+  let conditions: [KeepalivedCondition]
 
   /// Parses a file and the files that it includes.
   ///
@@ -40,6 +43,8 @@ public struct KeepalivedFile: Sendable, Hashable {
     for line in reader.lines { builder.read(line) }
     statements = builder.finish()
     findings = log.findings
+    self.configurationID = configurationID
+    conditions = reader.conditions
   }
 }
 
@@ -60,22 +65,18 @@ private struct TreeBuilder {
   let log: FindingLog
 
   mutating func read(_ line: KeepalivedLine) {
-    // In a password, only double quotes mean something.
-    if let password = line.text.wholeMatch(of: /auth_pass\s+([^\s"]+)/)?.output.1 {
-      add(["auth_pass", String(password)], from: line)
+    guard !line.text.contains(/^auth_pass\s+[^\s"]*(\{|\}\S)/) else {
+      log.error("auth_pass: keepalived ends the password at the brace (remove it, and what follows)", at: line.place)
       return
     }
-    var words: [String] = []
-    for token in KeepalivedToken.all(of: line.text) {
-      if case .word(let word) = token {
-        words.append(word)
-        continue
+    // A brace ends a statement, except in double quotes. An undefined parameter stays a word.
+    for part in line.text.matches(of: /[{}]|(?:"[^"]*"?|\$\{[^}]*\}?|[^{}])+/) {
+      switch part.output {
+      case "{": openBlock(at: line.place)
+      case "}": closeBlock(at: line.place)
+      default: add(part.output, at: line.place)
       }
-      add(words, from: line)
-      words = []
-      if token == .open { openBlock(at: line.place) } else { closeBlock(at: line.place) }
     }
-    add(words, from: line)
   }
 
   mutating func finish() -> [KeepalivedStatement] {
@@ -86,11 +87,18 @@ private struct TreeBuilder {
     return stack[0]
   }
 
-  private mutating func add(_ words: [String], from line: KeepalivedLine) {
-    guard !words.isEmpty else { return }
-    let quotes = line.text.filter { $0 == "'" || $0 == "\"" }
-    var statement = KeepalivedStatement(words: words, place: line.place)
-    statement.hasInnerQuoting = quotes.count > 2 || line.text.contains("\\")
+  private mutating func add(_ text: Substring, at place: KeepalivedPlace) {
+    var split = KeepalivedWords(ofSetting: text)
+    if let keyword = split.words.first, KeepalivedKeywords.takesCommand(keyword) {
+      split = KeepalivedWords(ofCommand: text)
+    }
+    if split.hasOpenQuote {
+      log.error("a quote is not closed, so keepalived ignores the rest of the line (close it, or remove it)", at: place)
+    }
+    guard !split.words.isEmpty else { return }
+    let quotes = text.filter { $0 == "'" || $0 == "\"" }
+    var statement = KeepalivedStatement(words: split.words, place: place)
+    statement.hasInnerQuoting = quotes.count > 2 || text.contains("\\")
     stack[stack.count - 1].append(statement)
   }
 
@@ -114,52 +122,43 @@ private struct TreeBuilder {
   }
 }
 
-/// A word without its quotes, or a brace.
-enum KeepalivedToken: Hashable {
-  case word(String)
-  case open
-  case close
+/// The words of a statement, without their quotes. keepalived has one rule for commands, and one for everything else.
+struct KeepalivedWords {
+  private(set) var words: [String] = []
+  private(set) var hasOpenQuote: Bool = false
 
-  /// The tokens of a line.
-  ///
-  /// - Parameter hasBlocks: false for a command, in which braces are ordinary characters.
-  static func all(of text: String, hasBlocks: Bool = true) -> [KeepalivedToken] {
-    var tokens: [KeepalivedToken] = []
+  /// Only double quotes mean something, and what they enclose is a word of its own.
+  init(ofSetting text: Substring) {
+    for match in text.matches(of: /"(?<quoted>[^"]*)(?<end>")?|(?:\$\{[^}]*\}|[^" \t\r\u{b}\u{c}])+/) {
+      hasOpenQuote = match.quoted != nil && match.end == nil
+      if !hasOpenQuote { words.append(String(match.quoted ?? match.0)) }
+    }
+  }
+
+  /// As in a shell, there are two kinds of quotes and escapes, and adjacent parts form one word.
+  init(ofCommand text: Substring) {
     var word: String?
     var quote: Character?
     var characters = text.makeIterator()
     func append(_ text: String) { word = (word ?? "") + text }
-    func endWord() {
-      if let word { tokens.append(.word(word)) }
-      word = nil
-    }
     while let character = characters.next() {
       if character == "\\" {
-        append(characters.next().map(unescaped) ?? "\\")
+        append(characters.next().map(Self.unescaped) ?? "\\")
       } else if let open = quote {
         if character == open { quote = nil } else { append(String(character)) }
       } else if character == "\"" || character == "'" {
         quote = character
         // Empty quotes are a word too.
         append("")
-      } else if character == "{", word?.last == "$" {
-        // An undefined parameter stays a word.
-        append("{")
-        while let next = characters.next() {
-          append(String(next))
-          if next == "}" { break }
-        }
-      } else if hasBlocks, character == "{" || character == "}" {
-        endWord()
-        tokens.append(character == "{" ? .open : .close)
-      } else if character.isWhitespace {
-        endWord()
+      } else if character.isKeepalivedSpace {
+        if let word { words.append(word) }
+        word = nil
       } else {
         append(String(character))
       }
     }
-    endWord()
-    return tokens
+    if let word { words.append(word) }
+    hasOpenQuote = quote != nil
   }
 
   private static func unescaped(_ character: Character) -> String {

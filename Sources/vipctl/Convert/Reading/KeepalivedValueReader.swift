@@ -15,11 +15,7 @@ struct KeepalivedValueReader {
   /// A program and its arguments: the first argument, split at spaces except within quotes. There is no shell.
   func command(_ statement: KeepalivedStatement) -> KeepalivedSettings.Command {
     let text = Self.separatingShellOperators(in: statement.arguments.first ?? "")
-    let tokens = KeepalivedToken.all(of: text, hasBlocks: false)
-    let words = tokens.compactMap { token -> String? in
-      guard case .word(let word) = token else { return nil }
-      return word
-    }
+    let words = KeepalivedWords(ofCommand: text[...]).words
     return KeepalivedSettings.Command(words: words, hasLostQuoting: statement.hasInnerQuoting)
   }
 
@@ -48,16 +44,21 @@ struct KeepalivedValueReader {
     "notify_master": .active, "notify_backup": .backup, "notify_fault": .fault, "notify_stop": .stop,
   ]
 
-  /// The script of `notify`, `notify_master`, and the like. Nil for other keywords, and for an empty command.
-  func hook(_ statement: KeepalivedStatement) -> KeepalivedSettings.Hook? {
-    guard statement.keyword == "notify" || Self.roles[statement.keyword] != nil else {
+  /// Adds the script of `notify`, `notify_master`, and the like, unless it is empty or the second for its keyword.
+  func addHook(_ statement: KeepalivedStatement, to hooks: inout [KeepalivedSettings.Hook]) {
+    let role = Self.roles[statement.keyword]
+    guard statement.keyword == "notify" || role != nil else {
       logUnconverted(statement, in: "vrrp_instance")
-      return nil
+      return
+    }
+    guard !hooks.contains(where: { $0.role == role }) else {
+      logRepeated(statement)
+      return
     }
     let command = command(statement)
     let user = user(statement.arguments.dropFirst(), at: statement.place)
-    guard !command.words.isEmpty else { return nil }
-    return .init(role: Self.roles[statement.keyword], command: command, user: user, place: statement.place)
+    guard !command.words.isEmpty else { return }
+    hooks.append(.init(role: role, command: command, user: user, place: statement.place))
   }
 
   /// The entries of `track_script` and the like. `definedTrackers` has the names that are defined above the statement.
@@ -151,6 +152,13 @@ struct KeepalivedValueReader {
 
   // MARK: Findings
 
+  /// Reports the second use of a keyword that counts once in its block.
+  func logRepeated(_ statement: KeepalivedStatement) {
+    log.warning(
+      "keepalived uses only the first in a block, and so does the new file", about: statement.keyword,
+      at: statement.place)
+  }
+
   /// Reports a keyword that this reader does not convert.
   func logUnconverted(_ statement: KeepalivedStatement, in block: String) {
     let keyword = statement.keyword
@@ -171,7 +179,11 @@ struct KeepalivedValueReader {
 
   func logUnknown(_ word: String, among known: [String], in block: String, at place: KeepalivedPlace) {
     var hint = ""
-    if known.contains(word) {
+    if word.unicodeScalars.contains("\u{feff}") {
+      hint = " (it has a byte order mark)"
+    } else if word.unicodeScalars.contains("\u{a0}") {
+      hint = " (it has a no-break space)"
+    } else if known.contains(word) {
       hint = " (it belongs elsewhere)"
     } else if let nearest = NearestWord.to(word, among: known.sorted()) {
       hint = " (did you mean '\(nearest)'?)"
