@@ -28,16 +28,11 @@ struct DocumentationTests {
   @Test("The migration works as typed if only root can read keepalived.conf, and publishes nothing", .runsClusters)
   func privateKeepalivedFiles() async throws {
     let page = try #require(try DocumentationPage.all().first { $0.name == "FromKeepalived.md" })
-    let note = """
-      vipctl: note: vipd.yaml has mode 600, because not everyone can read lb1/keepalived.conf (after you copy it to a
-      node, let vipd read it: `chown root:vipd /etc/vipd/vipd.yaml && chmod 640 /etc/vipd/vipd.yaml`)
-      """
     try await Testbed.with(PageReader.Environment.keepalived.layout) { testbed in
       let reader = try PageReader(testbed, .keepalived)
       try await reader.prepare()
       for node in testbed.nodes { try node.perform("chmod 600 /etc/keepalived/keepalived.conf") }
-      for var command in page.commands {
-        if command.text.contains("--output vipd.yaml") { command.output.insert(note, at: command.output.count - 1) }
+      for command in page.commands {
         try await reader.type(command, of: page)
         if command.text == "vipctl reload" {
           #expect(try testbed[command.host].shell("stat --format %U:%G:%a /etc/vipd/vipd.yaml") == "root:vipd:640\n")

@@ -34,35 +34,48 @@ import TextOutput
     return try await runProgram("/bin/sh", ["-ec", script, vipctlPath], environment: ["PATH=/usr/bin:/bin"])
   }
 
-  private func expectOutput(after change: String, isPrivateBecause cause: String?) async throws {
-    let run = try await run(change, Self.convert + " --output vipd.yaml", "stat --format %a vipd.yaml")
-    let notes = run.errors.split(separator: "\n").filter { $0.contains("mode 600") }
-    #expect(run.output == (cause == nil ? "644\n" : "600\n"), "\(run.errors)")
-    #expect(notes.count == (cause == nil ? 0 : 1))
-    if let cause { #expect(notes.allSatisfy { $0.contains(cause) && $0.contains("chown root:vipd") }) }
+  @Test("The output is private, although everyone can read the input", arguments: ["000", "022", "077"])
+  func mode(umask: String) async throws {
+    let run = try await run("umask \(umask)", Self.convert + " --output vipd.yaml", "stat --format %a vipd.yaml")
+    #expect(run.output == "600\n", "\(run.errors)")
+    #expect(run.errors.contains("vipd.yaml has mode 600") && run.errors.contains("chown root:vipd"))
   }
 
-  @Test(
-    "The output is private if any input is, or if it has `signing`",
-    arguments: [
-      ("true", nil), ("touch in/unread; chmod 600 in/unread", nil), ("rm in/check.sh", nil),
-      ("chmod 600 in/main.conf", "in/main.conf"), ("chmod 640 in/more.conf", "in/more.conf"),
-      ("chmod 700 in/check.sh", "in/check.sh"),
-      ("mv in/more.conf in/real; chmod 600 in/real; ln -s real in/more.conf", "in/more.conf"),
-      (#"sed -i 's|priority 100|&\nauth_hmac {\nkey 1 file:/etc/key\nactive_key 1\n}|' in/main.conf"#, "`signing`"),
-    ] as [(String, String?)])
-  func mode(change: String, cause: String?) async throws {
-    try await expectOutput(after: change, isPrivateBecause: cause)
-  }
+  // MARK: Refusals and their advice
 
   @Test(
-    "A file below a private directory is private", .needsRoot,
+    "Files that may not be the host's are refused, and the advised edit gives each host its own",
     arguments: [
-      "chmod 700 in", "chmod 700 .; mkdir below; mv in below; cd below", "chown nobody in; chmod 700 in",
-      "chown :$(id -g nobody) in; chmod 750 in",
+      ("rm -r b/conf.d", "b/conf.d/: no such directory (copy it", "cp -r host-b/conf.d b"),
+      (
+        "ln -sf $PWD/host-b/conf.d/more.conf b/conf.d", "in place of the link",
+        "cp --remove-destination host-b/conf.d/more.conf b/conf.d"
+      ),
+      ("rm -r b/conf.d; ln -s ../host-b/conf.d b", "in place of the link", "rm b/conf.d; cp -r host-b/conf.d b"),
+      ("ln -sf ../in/main.conf b", "in place of the link", "cp --remove-destination host-b/main.conf b"),
+      ("sed -i 's|conf.d|../host-b/&|' b/main.conf", "a path without `..`", "sed -i 's|../host-b/||' b/main.conf"),
+      ("cp b/main.conf in/b.conf; b=in/b.conf", "into a directory of its own", "b=b/main.conf"),
+      (
+        "sed -i 's|conf.d|/usr/local/etc/keepalived/&|' b/main.conf", "make the include relative",
+        "sed -i 's|/usr/local/etc/keepalived/||' b/main.conf"
+      ),
+      ("chmod +x b/conf.d/more.conf", "run `chmod a-x`", "chmod a-x b/conf.d/more.conf"),
+      (#"sed -i 's|conf.d.*|"&"|' b/main.conf"#, "remove the quotes", #"sed -i 's|"||g' b/main.conf"#),
+      (
+        "echo 'pkill -f \"keepalived\"' >>b/check.sh", "replace it with `exit 1`",
+        "sed -i 's|pkill.*|exit 1|' b/check.sh"
+      ),
+      // A link within the copy is fine.
+      ("rm -r b/conf.d", "no such directory", "cp -r host-b/conf.d b/all; ln -s all b/conf.d"),
     ])
-  func privateDirectory(change: String) async throws {
-    try await expectOutput(after: change, isPrivateBecause: "in/main.conf")
+  func advice(fault: String, advice: String, edit: String) async throws {
+    let convert = Self.convert.replacing("b=in/main.conf", with: "b=$b")
+    let run = try await run(
+      "mkdir in/conf.d; mv in/more.conf in/conf.d; sed -i 's|more.conf|conf.d/*.conf|' in/main.conf",
+      "cp -r in host-b; sed -i s/secret/other/ host-b/conf.d/more.conf; cp -r host-b b; b=b/main.conf",
+      fault, convert + " || echo status $?", edit, convert)
+    #expect(run.output.hasPrefix("status 1\n") && run.errors.contains(advice), "\(run.errors)")
+    #expect(run.code == 0 && run.output.contains("-psecret") && run.output.contains("-pother"), "\(run.errors)")
   }
 
   // MARK: Included files
@@ -107,7 +120,7 @@ import TextOutput
       ("conf.d/*", "mkdir in/conf.d/old"), ("conf.d/*", "mkdir -m 0 in/conf.d/old"), ("*/more.conf", "mkdir in/empty"),
       ("conf.d/*.conf", "touch in/conf.d/db.bak; chmod 0 in/conf.d/db.bak"),
       ("conf.d/more.conf", "chmod 111 in/conf.d"),
-      ("conf.d/*.conf", "mkdir in/empty; printf 'include empty/*\\ninclude missing/*\\n' >>in/main.conf"),
+      ("conf.d/*.conf", "mkdir in/empty; echo 'include empty/*' >>in/main.conf"),
     ])
   func readableInclude(pattern: String, change: String) async throws {
     let run = try await convert(including: pattern, after: change)
@@ -171,15 +184,9 @@ import TextOutput
     #expect(run.errors.hasSuffix("vipd.yaml: file too large\n"))
   }
 
-  @Test("A strict umask applies to the output")
-  func strictUmask() async throws {
-    let run = try await run("umask 077", Self.convert + " --output vipd.yaml", "stat --format %a vipd.yaml")
-    #expect(run.output == "600\n")
-  }
-
   @Test("There is no note about the mode without --output")
   func standardOutput() async throws {
-    let run = try await run("chmod 600 in/main.conf", Self.convert)
+    let run = try await run(Self.convert)
     #expect(run.output.contains("-psecret") && !run.errors.contains("mode 600"))
   }
 

@@ -12,22 +12,10 @@ import TextOutput
 final class ConversionFiles: Sendable {
   /// Where keepalived looks for its file, if it is from a package, and if it is built from source.
   private let ownDirectories = ["/etc/keepalived/", "/usr/local/etc/keepalived/"]
-  /// A user and group ID that distributions do not assign. Unlike `nobody`, it owns no files.
-  private static let unusedID: UInt32 = 65530
-  /// The files that were read, and that not everyone can read. The conversion's result can quote any of them.
-  let privatePaths = Mutex<[String]>([])
   /// Each file or directory that an `include` needs, but that cannot be found or read in full, as `PATH: CAUSE`.
   let includeFailures = Mutex<[String]>([])
-
-  /// Records a file that was read, unless it is public. Only root can find out that a directory hides it. May block.
-  func recordIfPrivate(_ path: String) {
-    var file = stat()
-    let hasPublicMode = stat(path, &file) == 0 && file.st_mode & (S_IRGRP | S_IROTH) == S_IRGRP | S_IROTH
-    // A relative path would skip the directories above the working directory.
-    let absolutePath = path.resolvingLinks
-    let isPublic = hasPublicMode && canRead(absolutePath, user: Self.unusedID, group: Self.unusedID) != false
-    if !isPublic { privatePaths.withLock { $0.append(path) } }
-  }
+  /// For each included file, the main file that included it first. Both paths are without links.
+  private let mainFiles: Mutex<[String: String]> = Mutex([:])
 
   // MARK: Scripts
 
@@ -47,7 +35,6 @@ final class ConversionFiles: Sendable {
     let program = command[0]
     let validation = ScriptValidation(command, user: script.user)
     let paths = ScriptCommand(command).mentionedPaths
-    for path in paths + paths.map(locate) where SmallFile.head(path) != nil { recordIfPrivate(path) }
     // This host's users and permissions count only if the scripts are installed here. The first of `texts()` is the
     // command line, so a second text means that a script was found.
     let isOnThisHost = paths.allSatisfy(fileExists) && validation.texts().count > 1 && !isUnknownUser(script.user)
@@ -106,22 +93,59 @@ final class ConversionFiles: Sendable {
   /// A relative pattern starts in the directory of `file`. An absolute one means what it says for this host's own
   /// configuration. For any other, /etc/keepalived means the main file's directory, and other directories are refused.
   func includes(_ pattern: String, of file: String, main: String) -> [KeepalivedSource] {
-    guard pattern.hasPrefix("/") else { return files(matching: escapedDirectory(of: file) + pattern) }
+    let found = unverifiedIncludes(pattern, of: file, main: main)
+    let realMain = main.resolvingLinks
+    for path in found.map(\.file) {
+      let firstMain = mainFiles.withLock { files in
+        let first = files[path.resolvingLinks] ?? realMain
+        files[path.resolvingLinks] = first
+        return first
+      }
+      if let problem = escape(of: path, fromCopyOf: main) {
+        recordFailure(of: path, problem)
+      } else if firstMain != realMain {
+        let cure = "copy each host's /etc/keepalived into a directory of its own"
+        recordFailure(of: path, "both \(firstMain) and \(realMain) include it, but each host has its own (\(cure))")
+      }
+    }
+    return found
+  }
+
+  /// What is wrong if a path leads out of the copy of a host's directory, and so to a file of this host.
+  func escape(of path: String, fromCopyOf main: String) -> String? {
+    // A pipe or a redirection, such as /dev/stdin, is in no copy.
+    guard !isOwn(main), !["/dev/", "/proc/"].contains(where: path.hasPrefix), let target = path.realPath
+    else { return nil }
+    let copy = resolvedDirectory(of: main).split(separator: "/")
+    guard !target.split(separator: "/").starts(with: copy) else { return nil }
+    return "it leads to \(target), outside the copy of its host's directory "
+      + "(put the host's file into that copy, in place of the link or under a path without `..`)"
+  }
+
+  private func unverifiedIncludes(_ pattern: String, of file: String, main: String) -> [KeepalivedSource] {
+    let isRelative = !pattern.hasPrefix("/")
+    if isOwn(main) { return files(matching: isRelative ? escapedDirectory(of: file) + pattern : pattern) }
+    if isRelative { return copies(matching: pattern, beside: file, for: pattern) }
     let base = resolvedDirectory(of: main) + "/"
     let isOwnSubdirectory = ownDirectories.contains(where: base.hasPrefix) && pattern.hasPrefix(base)
-    if isOwn(main) || isOwnSubdirectory { return files(matching: pattern) }
+    if isOwnSubdirectory { return files(matching: pattern) }
 
-    guard let relativePattern = partBelowKeepalivedDirectory(of: pattern) else {
+    guard pattern.hasPrefix("/etc/keepalived/") else {
       let cure = "copy those files into a subdirectory beside \(file), and make the include relative"
       recordFailure(of: pattern, "it is outside /etc/keepalived, so the place of its copy is unknown (\(cure))")
       return []
     }
-    let copies = files(matching: escapedDirectory(of: main) + relativePattern)
+    return copies(matching: String(pattern.trimmingPrefix("/etc/keepalived/")), beside: main, for: pattern)
+  }
+
+  /// The files that match a relative pattern in a copy. A missing directory there may not have been copied.
+  private func copies(matching pattern: String, beside file: String, for include: String) -> [KeepalivedSource] {
+    let copies = files(matching: escapedDirectory(of: file) + pattern)
     // The directory ends before the first wildcard, and before braces that have a slash inside.
-    let subdirectory = relativePattern.replacing(#/([*?\[]|\{[^}]*/).*/#, with: "").directoryPrefix ?? ""
-    if copies.isEmpty, paths(matching: escapedDirectory(of: main) + subdirectory).isEmpty {
-      let cure = "copy it from the host for `include \(pattern)`; if the host has none, an empty one will do"
-      recordFailure(of: (main.directoryPrefix ?? "") + subdirectory, "no such directory (\(cure))")
+    let subdirectory = pattern.replacing(#/([*?\[]|\{[^}]*/).*/#, with: "").directoryPrefix ?? ""
+    if copies.isEmpty, paths(matching: escapedDirectory(of: file) + subdirectory).isEmpty {
+      let cure = "copy it from the host for `include \(include)`; if the host has none, an empty one will do"
+      recordFailure(of: (file.directoryPrefix ?? "") + subdirectory, "no such directory (\(cure))")
     }
     return copies
   }
@@ -135,7 +159,7 @@ final class ConversionFiles: Sendable {
     (file.directoryPrefix ?? ".").resolvingLinks
   }
 
-  /// What follows /etc/keepalived/ in a path, under any prefix of an installation; nil if the path is elsewhere.
+  /// What follows /etc/keepalived/ in a script's path, under any prefix of an installation; nil if the path is elsewhere.
   private func partBelowKeepalivedDirectory(of path: String) -> String? {
     path.firstRange(of: "/etc/keepalived/").map { String(path[$0.upperBound...]) }
   }
@@ -157,7 +181,11 @@ final class ConversionFiles: Sendable {
         recordFailure(of: path, "larger than 1 MiB")
         return nil
       }
-      recordIfPrivate(path)
+      var status = stat()
+      if stat(path, &status) == 0, status.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH) != 0 {
+        let cure = "leave it out of the copy; if it is not executable on its host, run `chmod a-x` on the copy"
+        recordFailure(of: path, "keepalived skips an executable file (\(cure))")
+      }
       return KeepalivedSource(file: path, text: String(decoding: bytes, as: UTF8.self))
     }
   }

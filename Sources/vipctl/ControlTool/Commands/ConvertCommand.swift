@@ -42,7 +42,7 @@ struct ConvertCommand: ParsableCommand {
     name: .shortAndLong,
     help: ArgumentHelp(
       "Write the cluster file to this path, which must not exist.",
-      discussion: "Its mode is 600 if it has `signing`, or if not everyone can read the input.", valueName: "path"))
+      discussion: "Its mode is 600, because it can contain passwords.", valueName: "path"))
   var output: String?
 
   func run() throws {
@@ -64,12 +64,10 @@ struct ConvertCommand: ParsableCommand {
     guard conversion.questions.isEmpty else { throw CommandFailure(message(forMissingAddresses: conversion.questions)) }
     for finding in conversion.findings { Terminal.report("\(finding)") }
     guard let configuration = conversion.configuration else { throw CommandFailure("no cluster file was generated") }
-    let privateInput = inputs.privatePaths.withLock { $0.first }.map { "not everyone can read \($0)" }
-    let causeOfPrivacy = configuration.signing == nil ? privateInput : "`signing` may contain keys"
-    try write(conversion.text, permissions: FilePermissions(rawValue: causeOfPrivacy == nil ? 0o644 : 0o600))
-    if let output, let causeOfPrivacy {
+    try write(conversion.text)
+    if let output {
       let advice = "after you copy it to a node, let vipd read it: \(ClusterFile.repair(ClusterFile.standardPath))"
-      Terminal.report("note: \(output) has mode 600, because \(causeOfPrivacy) (\(advice))")
+      Terminal.report("note: \(output) has mode 600, because it can contain passwords (\(advice))")
     }
     if configuration.needsKey {
       Terminal.report("note: the nodes also need a cluster key (\(KeyLocation.advice))")
@@ -99,7 +97,7 @@ struct ConvertCommand: ParsableCommand {
     let path = hasName ? parts[1] : argument
     let givenName = hasName ? parts[0] : nil
     guard let text = SmallFile.text(path) else { throw CommandFailure("\(path): \(systemError(errno))") }
-    inputs.recordIfPrivate(path)
+    if let problem = inputs.escape(of: path, fromCopyOf: path) { throw CommandFailure("\(path): \(problem)") }
     let source = KeepalivedSource(file: path, text: text)
     let file = KeepalivedFile(reading: source, configurationID: givenName ?? "") { pattern, includingFile in
       inputs.includes(pattern, of: includingFile, main: path)
@@ -122,10 +120,10 @@ struct ConvertCommand: ParsableCommand {
     return addresses
   }
 
-  private func write(_ text: String, permissions: FilePermissions) throws {
+  private func write(_ text: String) throws {
     guard let output else { return Terminal.write(text) }
     do {
-      try NewFile(text: text, permissions: permissions, obeysUmask: true).write(to: output)
+      try NewFile(text: text, permissions: .ownerReadWrite).write(to: output)
     } catch let error as Errno {
       throw CommandFailure("\(output): \(systemError(error.rawValue))")
     }

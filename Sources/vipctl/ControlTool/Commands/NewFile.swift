@@ -7,8 +7,6 @@ import SystemPackage
 struct NewFile {
   var text: String
   var permissions: FilePermissions = [.ownerReadWrite, .groupRead, .otherRead]
-  /// False for a file that vipd must be able to read despite a strict umask.
-  var obeysUmask: Bool = false
   /// Nil for the user who runs vipctl.
   var owner: Account?
 
@@ -30,7 +28,7 @@ struct NewFile {
     }
     do {
       try file.closeAfter {
-        if !obeysUmask { try require(fchmod(file.rawValue, permissions.rawValue)) }
+        try require(fchmod(file.rawValue, permissions.rawValue))
         if let owner { try require(fchown(file.rawValue, owner.id, owner.group)) }
         try file.writeAll(text.utf8)
         try require(fsync(file.rawValue))

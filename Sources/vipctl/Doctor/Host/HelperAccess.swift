@@ -54,7 +54,7 @@ func canRead(_ path: String, as user: String, adding groups: [gid_t] = []) -> Bo
 }
 
 /// Whether a process with these IDs can read the file. Nil if this process is not root.
-public func canRead(_ path: String, user: uid_t, group: gid_t, groups: [gid_t] = []) -> Bool? {
+private func canRead(_ path: String, user: uid_t, group: gid_t, groups: [gid_t] = []) -> Bool? {
   let result = Mutex<Bool?>(nil)
   // A separate thread takes on the user's identity for file access, so that the rest of the doctor stays root.
   HostThread(named: "vipd-as-user") {

@@ -151,33 +151,6 @@ struct ChosenPathTests {
     }
   }
 
-  @Test("convert keeps a file private that only the group vipd can reach")
-  func fileOfGroupVipd() async throws {
-    try await Cluster.with(ClusterFile(), on: .lan(nodes: 1), services: false, daemons: false) { cluster in
-      let node = cluster["n1"]
-      try node.addAccounts()
-      let file = """
-        vrrp_instance VI_1 {
-          interface eth0
-          virtual_router_id 51
-          virtual_ipaddress {
-            10.0.10.39/24
-          }
-        }
-
-        """
-      let path = try node.write(file, toRun: "in/keepalived.conf")
-      let hosts = "a=\(path) --address a=10.0.10.31 --address b=10.0.10.32"
-      let convert = "\(try Programs.beside("vipctl").shellWord) convert \(hosts)"
-      for (directoryMode, outputMode) in [("750", "600"), ("755", "644")] {
-        try node.perform(
-          "umask 022", "chmod 644 \(path)", "chown root:vipd /run/in", "chmod \(directoryMode) /run/in",
-          "\(convert) --output /run/\(directoryMode).yaml")
-        #expect(try node.shell("stat --format %a /run/\(directoryMode).yaml") == outputMode + "\n")
-      }
-    }
-  }
-
   @Test("The root helper refuses a relative cluster file if its working directory is gone")
   func removedWorkingDirectory() async throws {
     let file = ClusterFile(trackers: ["check": "script: [/bin/true], root: true"])
