@@ -82,7 +82,7 @@ public struct HostInterfaces: Sendable {
     return Problem(
       .unmanagedAddress,
       "\(entry.held.address) is on \(entry.interface), but was not added by vipd",
-      advice: "if it is a leftover: `ip address del \(entry.held.address) dev \(entry.interface)`")
+      advice: "if it is a leftover: `ip address del \(entry.held.address) dev \(entry.interface.shellWord)`")
   }
 
   /// Returns a warning for each address that an earlier vipd left behind and that nothing will remove, because it has

@@ -47,13 +47,14 @@ enum HostFindings {
     guard interface.isUp else {
       return Problem(
         .interface, .error, interface.name, seen: "it is down", why: "the virtual routers on it do not participate",
-        advice: "set the interface up, unless it is down on purpose", fix: ["ip -brief link show dev \(interface.name)"]
-      )
+        advice: "set the interface up, unless it is down on purpose",
+        fix: ["ip -brief link show dev \(interface.name.shellWord)"])
     }
     guard !interface.hasCarrier else { return nil }
     return Problem(
       .interface, .error, interface.name, seen: "it has no carrier",
-      why: "no cable is connected, and the virtual routers on it do not participate", fix: ["ethtool \(interface.name)"]
+      why: "no cable is connected, and the virtual routers on it do not participate",
+      fix: ["ethtool \(interface.name.shellWord)"]
     )
   }
 

@@ -1,5 +1,6 @@
 import HostTools
 import NetworkTypes
+import TextOutput
 
 /// Commands that let this host's firewall accept VRRP, for the tool that manages its rules. The rules are not read:
 /// vipd sees whether they drop VRRP.
@@ -96,7 +97,7 @@ enum FirewallTool: Sendable, Hashable {
     let side = hook == .input ? "-s" : "-d"
     switch self {
     case .firewalld(let interface):
-      let zone = "\"$(firewall-cmd --get-zone-of-interface=\(interface) 2>/dev/null)\""
+      let zone = "\"$(firewall-cmd --get-zone-of-interface=\(interface.shellWord) 2>/dev/null)\""
       // Not `--reload`, which drops the rules that are not permanent.
       return ["", "--permanent "].map { "firewall-cmd \($0)--zone=\(zone) \(traffic.firewalld)" }
     case .ufw:

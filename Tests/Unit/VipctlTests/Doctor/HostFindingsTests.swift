@@ -67,4 +67,19 @@ struct HostFindingsTests {
     let loopback = interface(7, named: "lo", with: "10.0.10.31/32", "203.0.113.1/32")
     #expect(try context(for: "203.0.113.39/24", others: [loopback]).addressInterfaces.map(\.name) == ["eth1"])
   }
+
+  @Test("Commands quote an interface's name if a shell needs that", arguments: [("a;b", "'a;b'"), ("eth7", "eth7")])
+  func quotedName(name: String, word: String) throws {
+    var link = interface(7, named: name, with: "10.0.10.31/24").link.interface
+    link.isUp = false
+    for (isEnabled, command) in [(false, "ip -brief link show dev \(word)"), (true, "ethtool \(word)")] {
+      let usual = try context(for: "10.0.10.39/24")
+      let down = DoctorContext(
+        configuration: usual.configuration, file: usual.file, node: usual.node,
+        interfaces: [HostInterface(link: HostLink(interface: link, isEnabled: isEnabled))])
+      #expect(HostFindings.interfaces(of: down).flatMap(\.fix.commands) == [command])
+    }
+    let rules = FirewallTool.firewalld(interface: name).commands(accepting: ["10.0.10.32"], at: .input)
+    #expect(rules.first?.contains("interface=\(word) ") == true)
+  }
 }
