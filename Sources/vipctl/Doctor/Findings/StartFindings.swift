@@ -75,14 +75,15 @@ public struct StartFindings {
     at path: String, _ kind: Problem.Kind = .clusterFile, isCredential: Bool = false,
     parse: ([UInt8]) throws(Secret.Flaw) -> Value
   ) -> Problem? {
-    guard !unit.mayProvide(file: path) else { return nil }
+    // Damage counts despite an `ExecStartPre`: a command that provides the key has left a valid one.
+    guard !unit.mayBypass(file: path) else { return nil }
     let restore =
       "replace it with a copy from another node" + (isCredential ? "" : ", and run \(KeyLocation.repair(path))")
     guard let bytes = SmallFile.head(path) else {
       let code = errno
       // vipd may have a permission that the caller lacks. A credential may also come from a socket.
       let mayBeSocket = isCredential && code == EINVAL
-      if code == EACCES || mayBeSocket { return nil }
+      if code == EACCES || mayBeSocket || unit.mayProvide(file: path) { return nil }
       return failure(kind, path, seen: "cannot read the key: \(systemError(code))", advice: restore)
     }
     do throws(Secret.Flaw) {

@@ -37,16 +37,22 @@ struct ServiceUnit {
     words(of: "ExecStart").drop { !names.contains($0) }.dropFirst().first
   }
 
-  /// Whether a drop-in may create, replace, or bypass a file at the start. The file on disk then proves nothing.
+  /// Whether a drop-in may create, replace, or bypass a file at the start. A missing file or a wrong owner then
+  /// proves nothing.
   func mayProvide(file path: String) -> Bool {
     // Only a command that runs as root can write to /etc.
     let mayWrite = path.hasPrefix("/etc/") ? runsAsRoot("ExecStartPre") : !values(of: "ExecStartPre").isEmpty
+    return mayWrite || mayBypass(file: path)
+  }
+
+  /// Whether vipd may never read the file on disk, because of a mount or another cluster file.
+  func mayBypass(file path: String) -> Bool {
     let mounts = words(of: "BindPaths", "BindReadOnlyPaths").flatMap { $0.trimmingPrefix("-").split(separator: ":") }
     // With another cluster file, vipd may need none of the keys that the usual one names.
     let clusterFile = argument(of: "--config", "-c") ?? ClusterFile.standardPath
     let mayBeUnused =
       clusterFile != ClusterFile.standardPath && ![clusterFile, KeyLocation.standardPath].contains(path)
-    return mayWrite || mounts.contains(where: path.hasPrefix) || mayBeUnused
+    return mounts.contains(where: path.hasPrefix) || mayBeUnused
   }
 
   /// Whether vipd may get this credential. An entry provides names that begin like it. If `bySpecifier`, `%p` is any text.
