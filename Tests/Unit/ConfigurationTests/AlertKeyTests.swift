@@ -58,4 +58,17 @@ struct AlertKeyTests {
         "f:2:1: error: unknown key 'contrl' (did you mean 'control'?)",
       ])
   }
+
+  @Test(
+    "A logged error does not repeat the URL of a check, but `vipctl check` shows it",
+    arguments: [
+      "{http: 'htps://a/s3cret'}", "{http: a/s3cret}", "{http: {url: 'http://a:b/?t=s3cret'}}",
+      "{http: {url:http://a/s3cret}}", "{tcp: 'http://a/s3cret'}",
+    ])
+  func rejectedCheckURL(tracker: String) {
+    let diagnostics = ClusterFile.parse(text: "trackers: {t: \(tracker)}", fileName: "f").diagnostics
+    let log = diagnostics.map(\.description).joined()
+    #expect(log.contains("'…'") && !log.contains("s3cret"), "\(log)")
+    #expect(diagnostics.map(\.message).joined().contains("s3cret"))
+  }
 }

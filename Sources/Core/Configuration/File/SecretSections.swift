@@ -1,7 +1,9 @@
-/// The parts of a cluster file under `alerts` and `notify`, whose text must stay out of the log.
+import TextOutput
+
+/// The parts of a cluster file whose text must stay out of the log: `alerts`, `notify`, and each URL elsewhere.
 ///
-/// After a typing error, any value or key there may be a token or the URL of a webhook. So a logged error quotes only
-/// vipd's own words. `vipctl check` shows everything, because its user can read the file.
+/// After a typing error, any value or key in those sections may be a token or the URL of a webhook. So a logged error
+/// quotes only vipd's own words. `vipctl check` shows everything, because its user can read the file.
 struct SecretSections {
   private typealias Request = ClusterConfiguration.Request
 
@@ -20,16 +22,18 @@ struct SecretSections {
   private var ranges: [Range<SourcePosition>] = []
   /// The keys and values that an error at each position may quote.
   private var texts: [SourcePosition: [String]] = [:]
+  /// The keys and values anywhere in the file that were probably meant as a URL, which may have a token.
+  private var urls: [SourcePosition: [String]] = [:]
 
   init() {}
 
   init(of root: YAMLNode) { collect(root, upTo: Self.endOfFile, isSecret: false) }
 
-  /// The diagnostic, with a message for the log if it is an error in one of the sections.
+  /// The diagnostic, with a message for the log if it is an error in one of the sections, or quotes a URL.
   func concealing(_ diagnostic: Diagnostic) -> Diagnostic {
     // A section from an alias has no range, because all its parts are at one position.
     let isInSection = texts[diagnostic.position] != nil || ranges.contains { $0.contains(diagnostic.position) }
-    guard diagnostic.severity == .error, isInSection else { return diagnostic }
+    guard diagnostic.severity == .error, isInSection else { return concealingURLs(in: diagnostic) }
     var message = diagnostic.message
     // Whole texts go first, because they may contain quotation marks.
     for text in texts[diagnostic.position] ?? [] where !Self.ownWords.contains(text.quoted) {
@@ -42,6 +46,14 @@ struct SecretSections {
     return concealed
   }
 
+  private func concealingURLs(in diagnostic: Diagnostic) -> Diagnostic {
+    var message = diagnostic.message
+    for url in urls[diagnostic.position] ?? [] { message.replace(url.quoted, with: Self.ellipsis) }
+    var concealed = diagnostic
+    if message != diagnostic.message { concealed.concealedMessage = printable(message.hidingPasswords) }
+    return concealed
+  }
+
   /// - Parameter end: where the next key or element after `node` begins.
   private mutating func collect(_ node: YAMLNode, upTo end: SourcePosition, isSecret isInSection: Bool) {
     let isSecret = isInSection || Self.sectionKeys.contains(node.key)
@@ -49,6 +61,10 @@ struct SecretSections {
     if isSecret {
       texts[node.keyPosition, default: []].append(node.key)
       if let text = node.text { texts[node.position, default: []].append(text) }
+    }
+    if node.key.contains("://") { urls[node.keyPosition, default: []].append(node.key) }
+    if let text = node.text, text.contains("://") || ["http", "url"].contains(node.key) {
+      urls[node.position, default: []].append(text)
     }
     switch node.content {
     case .sequence(let children), .mapping(let children):
