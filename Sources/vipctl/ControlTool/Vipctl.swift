@@ -72,6 +72,11 @@ extension Vipctl {
   /// 3 for a broken plugin.
   private static func reportWrongUsage(_ error: any Error) -> Never {
     Terminal.writeToStandardError(fullMessage(for: error).hidingPasswords)
+    if message(for: error).lowercased().contains("unexpected argument"),
+      CommandLine.arguments.dropLast().contains(where: { $0.hasSuffix(",") })
+    {
+      Terminal.report("a space after a comma ends a list (remove the space)")
+    }
     let isProbe = CommandLine.arguments.dropFirst().contains { $0 == ProbeCommand.configuration.commandName }
     exit(withError: isProbe ? ExitCode(ProbeResult.Level.unknown.rawValue) : ExitCode.validationFailure)
   }

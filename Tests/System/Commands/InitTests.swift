@@ -136,7 +136,7 @@ struct InitTests {
         let output = try initialize(cluster + ["--check", url], on: testbed["n1"]).output
         let text = try testbed["n1"].shell("cat /run/new/vipd.yaml; rm -r /run/new")
         var expected = try #require(ClusterConfiguration.HTTPCheck(url: written))
-        expected.host = "www.example.com"
+        expected.host = url.contains(":8443") ? "www.example.com:8443" : "www.example.com"
         if isFrontPage { expected.statuses = [200...399, 401...401] }
         let outcome = Configuration.ClusterFile.parse(text: text, fileName: "f")
         #expect(try outcome.get().trackers[0].kind == .http(expected) && outcome.diagnostics.isEmpty, "\(text)")
@@ -220,6 +220,26 @@ struct InitTests {
     }
   }
 
+  @Test("A comma in a query or in a script's arguments is a part of the check")
+  func commas() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let checks = ["--check", "http://127.0.0.1/?ids=1,2", "--check", "script=/bin/echo http://a,http://b"]
+      _ = try initialize(Self.usual + checks, on: testbed["n1"])
+      let text = try testbed["n1"].shell("cat /run/new/vipd.yaml")
+      #expect(text.contains("?ids=1,2") && text.contains("http://a,http://b"))
+    }
+  }
+
+  @Test("Only root and the daemon's group can read the cluster file")
+  func privateFile() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let node = testbed["n1"]
+      _ = try initialize(on: node)
+      let group = try node.shell("id -g vipd 2>/dev/null || id -g nobody")
+      #expect(try node.shell("stat --format '%a %u %g' /run/new/vipd.yaml") == "640 0 \(group)")
+    }
+  }
+
   @Test("After a mistake, it says why, and writes nothing")
   func mistakes() async throws {
     try await Testbed.with(.lan(nodes: 1)) { testbed in
@@ -231,6 +251,11 @@ struct InitTests {
         (Self.usual + ["--check", "unit=nginx.socket"], "a systemd unit that has processes"),
         (Self.usual + ["--check", "http://10.0.10.31/"], "every node would check n1"),
         (Self.usual + ["--check", "script=/bin/ps | grep nginx"], "no shell"),
+        (Self.usual + ["--check", "https://a.example/,https://b.example/"], "repeat --check"),
+        (Self.usual + ["--check", "http://a.example/,tcp=80"], "repeat --check"),
+        (Self.usual + ["--check", "process=nginx,haproxy"], "repeat --check"),
+        (Self.usual + ["--check", "script=/bin/true,/bin/false"], "repeat --check"),
+        (["10.0.10.39/24", "--nodes", "10.0.10.31,", "10.0.10.32"], "a space after a comma"),
       ] {
         let result = try initialize(arguments, on: node)
         #expect(!result.status.isSuccess && result.output.contains(message), "\(result)")

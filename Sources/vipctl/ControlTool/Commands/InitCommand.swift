@@ -15,7 +15,7 @@ struct InitCommand: AsyncParsableCommand {
     abstract: "Create an initial cluster file and the cluster key.",
     discussion: """
       Run this once, on one node. It prints the firewall rules for this host, and the commands that copy both files \
-      to the other nodes. It never overwrites a file, and changes nothing else.
+      to the other nodes. It never overwrites a file, and changes nothing else. Only root and the group vipd can read the cluster file.
 
       Example: vipctl init 192.168.20.10/24 --nodes web1=192.168.20.11,web2=192.168.20.12 --check https://www.example.com/ --check tcp=443
 
@@ -106,7 +106,7 @@ struct InitCommand: AsyncParsableCommand {
   private func writeFiles(_ file: StarterFile) throws {
     // The package has this directory, but vipd may have been installed in another way.
     mkdir(directory, 0o755)
-    guard try create(NewFile(text: file.text), at: filePath) else {
+    guard try create(.clusterFile(file.text), at: filePath) else {
       throw CommandFailure("\(filePath): already exists, left unchanged (edit it, or choose another --directory)")
     }
     Terminal.write("\(filePath): a new cluster file\n")
@@ -214,9 +214,14 @@ struct InitCommand: AsyncParsableCommand {
     return step("\(need) If this host's firewall drops them, run this\(lasting):", opening.commands)
   }
 
-  /// tar keeps the key's owner and mode, and with -k, it replaces no file.
+  /// tar keeps the modes and the names of the owners, and with -k, it replaces no file.
   private func copyCommand(to node: IPAddress) -> String {
-    "tar -C \(directory.shellWord) -c vipd.yaml key | ssh root@\(node) tar -C \(Self.standardDirectory) -xk"
+    let target = Self.standardDirectory
+    let extraction = "tar -C \(target) -xk"
+    let hasFinalOwners = geteuid() == 0 && Account(named: "vipd") != nil
+    let repair = "cd \(target) && chown root:vipd vipd.yaml && chmod 640 vipd.yaml && chown vipd key"
+    let remote = hasFinalOwners ? extraction : "\(extraction) && \(repair)".shellWord
+    return "tar -C \(directory.shellWord) -c vipd.yaml key | ssh root@\(node) \(remote)"
   }
 
   private func step(_ sentence: String, _ commands: [String]) -> String {

@@ -9,6 +9,17 @@ struct NewFile {
   var permissions: FilePermissions = [.ownerReadWrite, .groupRead, .otherRead]
   /// Nil for the user who runs vipctl.
   var owner: Account?
+  /// The group of a file without an `owner`; nil for that of the user who runs vipctl.
+  var group: gid_t?
+
+  /// A cluster file that only its owner and vipd's processes can read, because secrets may be added to it.
+  static func clusterFile(_ text: String) -> NewFile {
+    // Without its own users, vipd and its helpers run as nobody.
+    guard geteuid() == 0, let daemon = Account(named: "vipd") ?? Account(named: "nobody") else {
+      return NewFile(text: text, permissions: .ownerReadWrite)
+    }
+    return NewFile(text: text, permissions: [.ownerReadWrite, .groupRead], group: daemon.group)
+  }
 
   /// A new cluster key that only vipd can read. Without the user vipd, the daemon reads the key as root.
   static func clusterKey() -> NewFile {
@@ -30,6 +41,8 @@ struct NewFile {
       try file.closeAfter {
         try require(fchmod(file.rawValue, permissions.rawValue))
         if let owner { try require(fchown(file.rawValue, owner.id, owner.group)) }
+        // In a user namespace that lacks the group, vipd cannot switch to it either.
+        if let group, fchown(file.rawValue, geteuid(), group) != 0, errno != EINVAL { throw Errno(rawValue: errno) }
         try file.writeAll(text.utf8)
         try require(fsync(file.rawValue))
       }

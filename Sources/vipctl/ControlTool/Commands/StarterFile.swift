@@ -194,6 +194,9 @@ struct CheckArgument {
   init(_ text: String) throws {
     let prefix = String(text.prefix { $0 != "=" })
     let rest = String(text.dropFirst(prefix.count + 1))
+    guard !Self.isList(text) else {
+      throw ValidationError("a comma does not separate checks (repeat --check; write a comma within a URL as %2C)")
+    }
     if text.hasPrefix("http://") || text.hasPrefix("https://") {
       kind = "http"
       value = text.yaml
@@ -212,6 +215,14 @@ struct CheckArgument {
     }
   }
 
+  /// Whether the text is probably several checks. A comma is normal in a URL, and in the arguments of a script.
+  private static func isList(_ text: String) -> Bool {
+    if text.hasSuffix(",") || text.contains(/,\s*(tcp|process|unit|script|docker)=/) { return true }
+    if text.hasPrefix("http") { return text.contains(#/,\s*https?:///#) }
+    let name = text.hasPrefix("script=") ? text.prefix { $0 != " " } : text[...]
+    return name.contains(",")
+  }
+
   /// Whether it requests a site or a front page, which visitors load too.
   var requestsPage: Bool {
     guard let http else { return false }
@@ -220,10 +231,10 @@ struct CheckArgument {
 
   /// The request that each node sends; nil for other kinds. `family` is that of the virtual address.
   func request(family: IPFamily) -> ClusterConfiguration.HTTPCheck? {
-    guard var request = http, let site = request.service.siteName else { return http }
+    guard var request = http, request.service.siteName != nil else { return http }
+    request.host = request.authority
     // A site's name resolves to the virtual address, where every node would check the holder.
     request.service.host = family == .ipv4 ? "127.0.0.1" : "::1"
-    request.host = site
     return request
   }
 
@@ -290,7 +301,7 @@ private struct HTTPOption {
 
   static func needed(for check: ClusterConfiguration.HTTPCheck) -> [HTTPOption] {
     let name = check.service.siteName
-    var options = [name.map { HTTPOption(setting: "host: \($0.yaml)") } ?? defaultSite]
+    var options = [name == nil ? defaultSite : HTTPOption(setting: "host: \(check.authority.yaml)")]
     if check.isFrontPage {
       options.append(name == nil ? defaultFrontPage : HTTPOption(setting: "status: [200-399, 401]"))
     }

@@ -109,7 +109,10 @@ private struct Phone {
       .replacing("https://\(host)", with: url).replacing("/etc/vipd", with: "/run")
     try await Cluster.with(text: file.text(for: .lan()) + "\n" + alerts, daemons: false) { cluster in
       let phone = Phone(cluster: cluster, receiver: try AlertReceiver(on: cluster["client"]))
-      for node in cluster.testbed.nodes { try node.write("T1/B2/token\n", toRun: "slack") }
+      for node in cluster.testbed.nodes {
+        try node.write("T1/B2/token\n", toRun: "slack")
+        try node.write("my-cluster\n", toRun: "ntfy")
+      }
       try cluster.startAll()
       try await phone.awaitLast("system-test: OK. 10.0.10.39 is on n1. Reported by n1.")
       try await body(cluster, phone)
