@@ -297,7 +297,7 @@ let firstTier: [Target] = [
     "FormatTests",
     [
       "Daemon", "Failover", "Peers", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "Status", "HealthChecks",
-      "HookScheduling", "ProtocolFixtures", "Testbed", "NetworkTypes", "TextOutput",
+      "HookScheduling", "ProtocolFixtures", "Testbed", "NetworkTypes", "TextOutput", "ConfigurationFiles",
     ],
     exclude: ["0.11.6"]),
   tests("BenchmarkTests", ["benchmark", "Configuration"]),

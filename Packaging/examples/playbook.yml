@@ -12,15 +12,17 @@
     old_status: "{{ before.stdout | default('{}', true) | from_json }}"
     new_status: "{{ after.stdout | default('{}', true) | from_json }}"
     # The hooks that fail now, and did not before. An error begins with `notify PROGRAM: `, `METHOD HOST: `, or a helper's name.
+    # The comparison ignores quoted output, and the quotation marks around HOST, which older versions lack.
     # The repair of an outage changes roles, and so runs hooks that may have been broken all along. Those do not count.
     broken_hooks: >-
       {%- set name = '(?:^|; (?=notify |[A-Z]+ ))(.+?(?:: |$))' -%}
+      {%- set noise = '(?<![A-Z] )“.*?”|[“”]' -%}
       {%- set is_repair = hostvars[ansible_play_hosts_all | first].was_critical -%}
       {%- for new in new_status.hooks | default([]) -%}
         {%- set old = old_status.hooks | default([]) | selectattr('virtual_router', '==', new.virtual_router) | first | default({}) -%}
         {%- set is_excused = is_repair and old and old.role != new.role -%}
-        {%- set old_errors = [old.get('failure'), old.get('warning')] | select | join('; ') | regex_replace('“.*?”', '') -%}
-        {%- set new_errors = [new.get('failure'), new.get('warning')] | select | join('; ') | regex_replace('“.*?”', '') -%}
+        {%- set old_errors = [old.get('failure'), old.get('warning')] | select | join('; ') | regex_replace(noise, '') -%}
+        {%- set new_errors = [new.get('failure'), new.get('warning')] | select | join('; ') | regex_replace(noise, '') -%}
         {%- for hook in new_errors | regex_findall(name) | unique if not is_excused -%}
           {%- if new_errors.count(hook) > old_errors.count(hook) %} {{ hook.rstrip(': ') }} ({{ new.virtual_router }}){% endif -%}
         {%- endfor -%}

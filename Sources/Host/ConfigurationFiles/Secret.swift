@@ -1,4 +1,5 @@
 import Configuration
+import HostTools
 import Peers
 import VRRP
 
@@ -17,21 +18,20 @@ public enum Secret {
         text: "this host's OpenSSL lacks AES-SIV, as in FIPS mode", adviceForHost: "remove the key to use plain VRRP")
     }
     do throws(ClusterKeys.InvalidText) {
-      return try ClusterKeys(text: String(decoding: bytes, as: UTF8.self))
+      return try ClusterKeys(text: SavedValue(bytes).text)
     } catch {
       throw Flaw(text: error.description)
     }
   }
 
   public static func signingKey(in bytes: [UInt8]) throws(Flaw) -> [UInt8] {
-    guard let key = SigningEntry.key(inFile: bytes) else { throw Flaw(text: SigningEntry.keyRule) }
+    let key = SavedValue(bytes).bytes
+    guard Signing.Key(id: 1, text: key) != nil else { throw Flaw(text: SigningEntry.keyRule) }
     return key
   }
 
   public static func password(in bytes: [UInt8]) throws(Flaw) -> SimplePassword {
-    // Only the first line counts, because editors end it with a newline.
-    let line = bytes.prefix { $0 != UInt8(ascii: "\n") }
-    guard let password = SimplePassword(String(decoding: line, as: UTF8.self)) else {
+    guard let password = SimplePassword(SavedValue(bytes).firstLine) else {
       throw Flaw(text: "its first line must have 1 to 8 bytes; VRRPv2 carries 8")
     }
     return password

@@ -31,8 +31,7 @@ public struct Webhook: Sendable {
   ///
   /// - Returns: Nil if the server has answered with an expected status.
   public func send(within timeout: Duration) async -> HookFailure? {
-    // A URL's path may be a secret too, so messages have only the host.
-    let subject = "\(request.method) \(request.url.authority)"
+    let subject = "\(request.method) \(request.destination)"
     let secret: String
     do throws(HookFailure) {
       secret = try readSecret()
@@ -51,7 +50,9 @@ public struct Webhook: Sendable {
       }
       return failure
     } catch {
-      return HookFailure("\(subject): " + (error == .timeout ? "no response within \(timeout.inWords)" : error.reason))
+      if error == .timeout { return HookFailure("\(subject): no response within \(timeout.inWords)") }
+      let namesHost = error.reason.contains(request.url.service.host)
+      return HookFailure("\(subject): \(namesHost ? ProgramOutput.quoted(error.reason) : error.reason)")
     }
   }
 
@@ -83,8 +84,7 @@ public struct Webhook: Sendable {
     return message
   }
 
-  /// Reads the request's secret; empty if it has none. Only the file's first line counts, because editors end it with a
-  /// newline.
+  /// Reads the request's secret; empty if it has none. Only the file's first line counts.
   private func readSecret() throws(HookFailure) -> String {
     let path: String
     let fix: String
@@ -101,9 +101,9 @@ public struct Webhook: Sendable {
       path = "\(String(cString: directory))/\(name)"
     }
     guard let bytes = SmallFile.head(path) else { throw HookFailure("\(path): \(systemError(errno)) (\(fix))") }
-    let line = bytes.prefix { byte in !"\r\n".utf8.contains(byte) }
+    let line = SavedValue(bytes).firstLine
     guard !line.isEmpty else { throw HookFailure("\(path): its first line is empty") }
-    return String(decoding: line, as: UTF8.self)
+    return line
   }
 
   /// The beginning of a response, for a message. Secrets are hidden, because a response may repeat the request.

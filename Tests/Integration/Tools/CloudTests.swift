@@ -104,7 +104,7 @@ struct CloudTests {
       try await cluster.wait(until: "the other node knows of the failure") {
         try cluster.status("web2").summary.problems.contains { problem in
           problem.kind == .failedHook && problem.severity == .critical
-            && problem.text.contains("POST 10.0.3.1:8080: HTTP status 503: “cannot serve")
+            && problem.text.contains("POST “10.0.3.1:8080”: HTTP status 503: “cannot serve")
         }
       }
       let pages = try ["/v1/status", "/metrics", "/healthz", "/v1/history"].map { try cluster["web1"].ask($0).text }

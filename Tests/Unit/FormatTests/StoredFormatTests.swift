@@ -1,4 +1,5 @@
 import Configuration
+import ConfigurationFiles
 import Failover
 import FoundationEssentials
 import NetworkTypes
@@ -170,7 +171,7 @@ struct StoredFormatTests {
 
   @Test("A signing key")
   func signingKey() throws {
-    let text = try #require(SigningEntry.key(inFile: Array(LastRelease.text("signing-key").utf8)))
+    let text = try Secret.signingKey(in: Array(LastRelease.text("signing-key").utf8))
     let digits = Signing.Key(id: 1, text: text)?.bytes.map(\.hexadecimal).joined()
     #expect(digits == "4bd2562d9a062209649b097375d364b88ebab8660728f9b6274c604e2f75beb3")
   }

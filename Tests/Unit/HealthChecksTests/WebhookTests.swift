@@ -1,6 +1,7 @@
 import Configuration
 import HTTPClient
 import Testing
+import TextOutput
 
 @testable import HealthChecks
 @testable import Hooks
@@ -80,5 +81,16 @@ struct WebhookTests {
     var request = HTTPRequest(endpoint: .tcp(host: "a", port: 80), target: "/chat/tokenInFile")
     request.headers = ["Authorization": "Bearer keyInFile"]
     #expect(Webhook.quotation(of: Array(response.utf8), hiding: secret, and: request) == ": “\(shown)”")
+  }
+
+  @Test("A failure names the host for an admin, but not for the HTTP port")
+  func secretHost() async throws {
+    // The token is missing, so nothing is sent.
+    let cluster = try parse("url: 'https://s3cret.invalid/${secret}', secret: {file: /nonexistent}").get()
+    let program = cluster.virtualRouters[0].notify[0]
+    let failure = await Webhook(try #require(program.request), on: nil, values: [:]).send(within: .seconds(10))
+    for text in [try #require(failure).cause, program.destination] {
+      #expect(text.contains("s3cret.invalid") && !ProgramOutput.hidden(in: text).contains("s3cret"))
+    }
   }
 }

@@ -54,7 +54,7 @@ private struct ConfigurationSummary {
 
   private var alerts: [String] {
     guard !cluster.alerts.isEmpty else { return [] }
-    let destinations = printable(cluster.alerts.map(\.destination).inWords)
+    let destinations = printable(cluster.alerts.map { $0.request?.url.authority ?? $0.destination }.inWords)
     return [style("alerts", .bold) + ": changes of the status go to \(destinations)"]
   }
 

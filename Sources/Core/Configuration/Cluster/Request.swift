@@ -1,5 +1,7 @@
 // A hook that is an HTTP request: a call to a cloud's API, or a message.
 
+import TextOutput
+
 extension ClusterConfiguration {
   /// The template of an HTTP request that a node sends when its role changes, or as an alert.
   public struct Request: Sendable, Hashable {
@@ -26,6 +28,10 @@ extension ClusterConfiguration {
     public static let placeholders = [
       "address", "addresses", "cluster", "from", "node", "peer", "reason", "role", "virtual_router",
     ]
+
+    /// The server, for messages. It has the marks that hide it from the HTTP port, because some services give each
+    /// endpoint a secret host name. The URL's path is never shown.
+    public var destination: String { ProgramOutput.quoted(url.authority) }
 
     /// The template with each `${name}` replaced by `value(name)`.
     public static func fill(_ template: String, with value: (String) -> String) -> String {

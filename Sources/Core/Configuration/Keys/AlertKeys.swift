@@ -21,7 +21,7 @@ extension ClusterConfiguration.Program {
     finish: { node, _ in try requireOneKind(in: node) })
 
   /// The program's path or the request's host, for messages. Arguments and a URL's path may be secrets.
-  public var destination: String { request?.url.authority ?? command[0].hidingArguments }
+  public var destination: String { request?.destination ?? command[0].hidingArguments }
 }
 
 extension ClusterConfiguration.Request {

@@ -29,13 +29,6 @@ public struct SigningEntry: Sendable, Hashable {
   /// A shell command that prints a new key.
   public static let keyCommand = "echo hex:$(openssl rand -hex 32)"
 
-  /// The key in a file or a credential, without the line breaks at its end; nil if it violates ``keyRule``.
-  public static func key(inFile bytes: [UInt8]) -> [UInt8]? {
-    var text = bytes
-    while let last = text.last, "\r\n".utf8.contains(last) { text.removeLast() }
-    return Signing.Key(id: 1, text: text) == nil ? nil : text
-  }
-
   /// The paths of the keys that are in files.
   public var files: [String] {
     sources.values.compactMap { source in

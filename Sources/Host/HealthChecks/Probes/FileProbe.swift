@@ -56,7 +56,7 @@ extension ClusterConfiguration.FileCheck {
       return access(path, F_OK) == 0 ? CheckResult(.success, "\(path) exists") : failure()
     }
     guard let head = SmallFile.head(path) else { return failure() }
-    let words = String(decoding: head, as: UTF8.self).split(whereSeparator: \.isWhitespace)
+    let words = SavedValue(head).text.split(whereSeparator: \.isWhitespace)
     guard let word = words.first.map(String.init) else { return nil }
     guard let number = Int(word), Self.validWeights.contains(number) else {
       return CheckResult(.failure, "\(path) must contain a number from -254 to 254, not \(ProgramOutput.quoted(word))")

@@ -55,8 +55,8 @@ struct ForeignTextTests {
   /// What the Unix socket says when each entry with `n3ver` has failed.
   private static let failures = [
     "n3ver-process", "argument fails", "line fails", "refused fails", "n3ver-body", "n3ver-verify",
-    "notify /bin/false: exit status 1", "exit status 3", "PUT 10.0.10.250:82: HTTP status 500",
-    "retried: /bin/false", "exit status 4", "POST 10.0.10.250:83",
+    "notify /bin/false: exit status 1", "exit status 3", "PUT “10.0.10.250:82”: HTTP status 500",
+    "retried: /bin/false", "exit status 4", "POST “10.0.10.250:83”",
   ]
 
   /// Gives each request a wrong response, with a marker in the body.
