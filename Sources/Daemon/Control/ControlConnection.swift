@@ -177,9 +177,11 @@ final class ControlConnection: ChannelInboundHandler {
   private func sendReadout(_ render: @escaping (Readout) -> ControlResponse) {
     setDeadline(limits.statusTimeout)
     let pendingStatus = clients.assumeIsolated { $0.status() }
-    pendingStatus.assumeIsolated().whenSuccess { status, history in
+    pendingStatus.assumeIsolated().whenSuccess { readout in
       guard case .waiting = self.phase else { return }
-      self.send(render((self.transport == .tcp ? status.redacted : status, history)))
+      var shown = readout
+      if self.transport == .tcp { shown.status = readout.publicDigest.applied(to: readout.status.redacted) }
+      self.send(render(shown))
     }
   }
 

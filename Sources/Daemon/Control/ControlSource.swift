@@ -14,4 +14,4 @@ public protocol ControlSource: Sendable {
   var events: EventBroadcaster { get }
 }
 
-public typealias Readout = (status: NodeStatus, history: HistoryLog)
+public typealias Readout = (status: NodeStatus, history: HistoryLog, publicDigest: PublicDigest)

@@ -10,6 +10,8 @@ struct LoadedConfiguration: Sendable {
   var contents: [UInt8]
   /// Hash of the file's text.
   var digest: String
+  /// What the TCP port shows in place of `digest`.
+  var publicDigest: PublicDigest
   /// The warnings about places in the file.
   private var fileWarnings: [Diagnostic]
   /// The warnings about the cluster key, and about what a container hides.
@@ -34,6 +36,7 @@ struct LoadedConfiguration: Sendable {
     fileWarnings = outcome.diagnostics.filter { $0.severity == .warning }
     let reading = try source.keyFile.read()
     key = reading.checked(needsKey: cluster.needsKey)
+    publicDigest = if let keys = reading.keys { .keyed(keys.sealing) } else { .fixed(cluster.digestWithoutSecrets) }
 
     var files = signingPaths.map { RequiredFile(kind: .signingKey, path: $0) }
     if let path = reading.path { files.append(RequiredFile(kind: .clusterKey, path: path)) }

@@ -51,6 +51,7 @@ final class Reloader {
 
   /// The hash of the file that is in effect.
   var digest: String { accepted.digest }
+  var publicDigest: PublicDigest { accepted.publicDigest }
   /// What is wrong with the cluster key, as of the last reload.
   var keyProblem: Problem? { accepted.key.problem }
 

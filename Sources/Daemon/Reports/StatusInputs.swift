@@ -33,6 +33,7 @@ struct StatusInputs: Sendable {
   private let monitor: SharedMonitor
 
   private let file: ConfigurationStatus
+  private let publicDigest: PublicDigest
   /// The problem that the cluster file does not name this node; nil if the file names it.
   private let absence: Problem?
   private let fileProblems: [Problem]
@@ -64,6 +65,7 @@ struct StatusInputs: Sendable {
     file = ConfigurationStatus(
       setup.source.path, digest: reloader.digest, loaded: now - context.configuredAt,
       rejected: errors?.joined(separator: "\n"))
+    publicDigest = reloader.publicDigest
     absence = reloader.absence
     fileProblems = reloader.diskProblems + [reloader.keyProblem, reloader.pendingRestart].compactMap(\.self)
   }
@@ -84,7 +86,7 @@ struct StatusInputs: Sendable {
   var readout: Readout {
     let snapshot = snapshot
     let (view, history) = monitor.latest.view(from: snapshot, history: setup.history.log)
-    return (snapshot.status(with: view, in: configuration, statistics: statistics), history)
+    return (snapshot.status(with: view, in: configuration, statistics: statistics), history, publicDigest)
   }
 
   private var statistics: DaemonStatistics {

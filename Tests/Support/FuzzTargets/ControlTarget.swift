@@ -115,7 +115,11 @@ struct FittestDaemon: ControlSource {
        "timer_delay": {"timers": 0, "max_seconds": 0, "last_seconds": 0, "sum_seconds": 0, "buckets": []},
        "strays": {"discarded": {}, "unexamined": 0, "malformed_claims": {}, "unsigned": 0}}
       """#
-    do { return (try JSON.decode(NodeStatus.self, from: text.utf8), HistoryLog()) } catch { fatalError("\(error)") }
+    do {
+      return (try JSON.decode(NodeStatus.self, from: text.utf8), HistoryLog(), .fixed("d"))
+    } catch {
+      fatalError("\(error)")
+    }
   }
 
   func execute(_ command: ControlCommand) async -> ControlConfirmation { .init("done") }

@@ -21,7 +21,8 @@ import TextOutput
       #expect(answer.status == 200)
       #expect(answer.headers["content-type"] == "application/json")
       #expect(answer.headers["cache-control"] == "no-store")
-      #expect(try JSON.decode(NodeStatus.self, from: answer.body.utf8) == .sample)
+      let expected = transport == .tcp ? PublicDigest.fixed("c3d4").applied(to: .sample) : .sample
+      #expect(try JSON.decode(NodeStatus.self, from: answer.body.utf8) == expected)
     }
   }
 
@@ -126,7 +127,7 @@ import TextOutput
       let metrics = try await server.ask("GET", "/metrics", .tcp)
       #expect(metrics.status == 200)
       #expect(metrics.headers["content-type"] == "text/plain; version=0.0.4; charset=utf-8")
-      #expect(metrics.body == PrometheusMetrics.text(for: .sample))
+      #expect(metrics.body == PrometheusMetrics.text(for: .sample).replacing("a1b2", with: "c3d4"))
 
       let index = try await server.ask("GET", "/", .tcp)
       #expect(index.status == 200)

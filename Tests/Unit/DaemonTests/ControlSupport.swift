@@ -43,7 +43,7 @@ final class FakeDaemon: ControlSource {
     let status = state.withLock { $0.status }
     state.withLock { $0.statusCount += 1 }
     await waitWhileFrozen()
-    return (status, history.log)
+    return (status, history.log, .fixed("c3d4"))
   }
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {

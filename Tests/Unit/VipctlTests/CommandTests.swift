@@ -259,7 +259,7 @@ private final class FakeSource: ControlSource {
   private let refusesReloads = Mutex(false)
   private let reloadTime = Mutex(Duration.zero)
 
-  func readout() async -> Readout { (NodeStatus.failedOver.summarized, history.log) }
+  func readout() async -> Readout { (NodeStatus.failedOver.summarized, history.log, .fixed("c3d4")) }
 
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {
     ControlConfirmation(try await message(for: command))

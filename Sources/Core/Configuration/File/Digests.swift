@@ -11,6 +11,30 @@ extension ClusterFile {
   static func digest(of bytes: some Sequence<UInt8>) -> String { bytes.fnv1aHash.hexadecimal }
 }
 
+extension ClusterConfiguration {
+  /// A digest that depends on nothing that may be a secret. It covers the nodes, the virtual routers without passwords
+  /// and hooks, and the trackers without their targets. Unlike the other digests, it is not a format.
+  public var digestWithoutSecrets: String {
+    let routers = virtualRouters.map { router in
+      var part = router
+      part.password = nil
+      part.verify = nil
+      part.notify = []
+      return part
+    }
+    var outline = self
+    outline.virtualRouters = routers
+    outline.trackers = []
+    outline.alerts = []
+    outline.signing = nil
+    let checks = trackers.map { tracker in
+      let timing = "\(tracker.interval) \(tracker.timeout) \(tracker.rise) \(tracker.fall)"
+      return "\(tracker.name) \(tracker.kind.key) \(tracker.weight?.description ?? "none") \(timing)"
+    }
+    return ClusterFile.digest(of: (outline.fileText + checks.joined(separator: "\n")).utf8)
+  }
+}
+
 extension ClusterConfiguration.Tracker {
   /// Identifies the check. The weight does not count.
   public var digest: String {

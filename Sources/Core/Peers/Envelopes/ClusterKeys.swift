@@ -28,6 +28,9 @@ public struct ClusterKey: Sendable, Hashable, CustomStringConvertible {
 
   public var description: String { "key \(fingerprint)" }
 
+  /// Sixteen hexadecimal digits that are equal for equal texts. Only who has the key can test a guess of the text.
+  public func tag(of text: String) -> String { derive(8, for: Array("public tag \(text)".utf8)).hexadecimal }
+
   /// Derives key material with HKDF-SHA256. RFC 5869
   ///
   /// - Parameter count: the number of bytes to make.

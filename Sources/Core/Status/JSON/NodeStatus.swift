@@ -65,7 +65,8 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 /// The current cluster file.
 public struct ConfigurationStatus: Codable, Sendable, Hashable {
   public var file: String
-  /// A hash of the file's text, which shows whether two nodes have the same configuration.
+  /// A hash of the file's text, which shows whether two nodes have the same configuration. The TCP port shows a
+  /// substitute, from which no secret follows.
   public var digest: String
   /// Time since the file was applied.
   @Seconds public var loaded: Duration

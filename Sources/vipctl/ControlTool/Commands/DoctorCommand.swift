@@ -138,7 +138,8 @@ struct DoctorCommand: AsyncParsableCommand {
         "\(error)", why: "vipd does not start on a host that is not in its cluster file", fix: "ip -brief address")
     }
     let file = DoctorContext.File(
-      path: path, digest: outcome.digest, warnings: outcome.diagnostics, trustProblem: parsed.trustProblem)
+      path: path, digest: daemon.url == nil ? outcome.digest : nil, warnings: outcome.diagnostics,
+      trustProblem: parsed.trustProblem)
     let context = DoctorContext(
       configuration: configuration, file: file, node: ownNode, interfaces: interfaces, status: status)
     return await runDoctor(in: context)

@@ -97,8 +97,8 @@ struct DaemonFindings: Sendable {
   /// vipd looks for edits only every 10 s, and an admin runs the doctor right after one.
   private var editedFile: Problem? {
     let configuration = status.configuration
-    guard configuration.rejected == nil else { return nil }
-    guard configuration.file == context.file.path, configuration.digest != context.file.digest else { return nil }
+    guard configuration.rejected == nil, let digest = context.file.digest else { return nil }
+    guard configuration.file == context.file.path, configuration.digest != digest else { return nil }
     // An unreadable file must be restored first, because a reload would drop a deleted key.
     guard !status.health.problems.contains(where: { $0.kind == .unreadableFile }) else { return nil }
     return Problem(

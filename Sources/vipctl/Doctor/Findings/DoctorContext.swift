@@ -14,13 +14,14 @@ public struct DoctorContext: Sendable {
   /// The cluster file that `configuration` was read from.
   public struct File: Sendable {
     var path: String
-    /// The digest of the file's content, from `ClusterFile.Outcome`.
-    var digest: String
+    /// The digest of the file's content, from `ClusterFile.Outcome`; nil if the status comes from the TCP port, whose
+    /// digest cannot be compared with it.
+    var digest: String?
     var warnings: [Diagnostic]
     /// Why the doctor must neither run this file's checks nor ask their sockets; nil if it may.
     var trustProblem: String?
 
-    public init(path: String, digest: String, warnings: [Diagnostic] = [], trustProblem: String? = nil) {
+    public init(path: String, digest: String?, warnings: [Diagnostic] = [], trustProblem: String? = nil) {
       self.path = path
       self.digest = digest
       self.warnings = warnings
