@@ -68,7 +68,9 @@ struct ScriptCommandTests {
       "ps ax | awk '/keepalived/{print $1}' | xargs kill", "docker stop lb_keepalived_1", "pidof keepalived",
       "echo down; pkill keepalived", "echo down||pkill keepalived", "echo keepalived | xargs pkill",
       #"echo "$(pkill keepalived)""#, #"echo "a # b" && pkill keepalived"#, "[ $# = 0 ] && pkill keepalived",
-      "echo down\r\npkill keepalived\r",
+      "echo down\r\npkill keepalived\r", "sv stop /etc/service/keepalived", "s6-svc -d /run/service/keepalived",
+      "kill $(cat /run/keepalived/pid)", "kill $(cat /var/run/keepalived.*)", "pkill -i Keepalived",
+      "pkill -f /etc/keepalived/keepalived.conf", "docker compose -f /opt/keepalived/compose.yml down",
     ])
   func stopsKeepalived(_ line: String) {
     #expect(ScriptText("#!/bin/sh\n\(line)\n").dependenceOnKeepalived(isTracker: true)?.contains("exit 1") == true)
@@ -81,6 +83,7 @@ struct ScriptCommandTests {
     "service nginx start 2>/etc/keepalived/log", "pidof -x /etc/keepalived/other.sh",
     "exit 1 # not; pkill keepalived", "cd /etc/keepalived", #"echo "$(date) stop keepalived; now" | tee -a $LOG"#,
     "if true; then /usr/bin/logger -t keepalived down >&2; fi", "pidof nginx || echo keepalived moves",
+    "pkill -0 nginx 2>>/var/log/keepalived.log", #"errorExit "Keepalived will fail over""#,
   ])
   func onlyMentionsKeepalived(_ line: String) {
     #expect(ScriptText(line).dependenceOnKeepalived(isTracker: true) == nil)

@@ -78,6 +78,14 @@ import TextOutput
     #expect(run.code == 0 && run.output.contains("-psecret") && run.output.contains("-pother"), "\(run.errors)")
   }
 
+  @Test("A check is refused if a script that it calls stops keepalived", arguments: ["keepalived", "mysqld"])
+  func calledScript(service: String) async throws {
+    let run = try await run(
+      "echo 'pgrep x || /etc/keepalived/stop.sh' >>in/check.sh; echo 'systemctl stop \(service)' >in/stop.sh",
+      Self.convert)
+    #expect(run.code == (service == "keepalived" ? 1 : 0), "\(run.errors)")
+  }
+
   // MARK: Included files
 
   /// Replaces `in/more.conf` by `in/conf.d/more.conf`, and runs `convert` as a user who cannot read every file.

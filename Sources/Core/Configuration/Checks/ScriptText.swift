@@ -42,17 +42,22 @@ public struct ScriptText: Sendable {
   /// The parts of a pipeline that can do something. If it only prints a message, those are its command substitutions.
   private static func code(in pipeline: Substring) -> [Substring] {
     let commands = pipeline.matches(of: #/(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^|])+/#).map(\.output)
-    let printer = #/\s*(?:(?:then|else|do|[{(]|\S+\))\s+)*(?:[\w/]*/)?(?:echo|printf|logger|tee|mailx?|wall)\s/#
+    let printer =
+      #/\s*(?:(?:then|else|do|[{(]|\S+\))\s+)*(?:[\w/]*/)?(?:echo|printf|log\w*|error\w*|die|tee|mailx?|wall)\s/#
     let isMessage = commands.allSatisfy { $0.prefixMatch(of: printer) != nil }
     return isMessage ? pipeline.matches(of: /\$\([^)]*|`[^`]*`?/).map(\.output) : [pipeline]
   }
 
   /// Whether a word has keepalived's name. A path counts only if it stands for the daemon: its program, its init
-  /// script, its unit, or its PID file. `/keepalived/` is a pattern of awk or sed.
+  /// script, its unit, or its PID file. `/keepalived/` is a pattern of awk or sed, and any path may name the daemon
+  /// to pkill or to Docker Compose.
   private static func mentionsKeepalived(_ code: Substring) -> Bool {
-    let words = code.replacing("[k]", with: "k").split { $0.isWhitespace || "<>(){}\"'`=|;&".contains($0) }
-    let pathOfDaemon = #/(?:^|init\.d|rc\.d|bin)/keepalived/?$|\.(?:pid|service)$/#
-    return words.contains { word in word.contains("keepalived") && (!word.contains("/") || word.contains(pathOfDaemon))
+    let command = code.lowercased().replacing("[k]", with: "k").replacing(#/>\s*[\w./-]+/#, with: "")
+    let words = command.split { $0.isWhitespace || "<>(){}\"'`=|;&".contains($0) }
+    let takesPatterns = words.contains { $0.hasSuffix("pkill") || $0.hasSuffix("compose") }
+    let pathOfDaemon = #/(?:^|init\.d|rc\.d|bin|service|sv)/keepalived/?$|[./](?:pid|service)$|run/keepalived\.?\*/#
+    return words.contains { word in
+      word.contains("keepalived") && (takesPatterns || !word.contains("/") || word.contains(pathOfDaemon))
     }
   }
 }

@@ -67,14 +67,22 @@ public struct ScriptValidation: Sendable {
       .first
   }
 
-  /// The command line, and the text files that it mentions.
+  /// The command line, the text files that it mentions, and the shell scripts that those mention.
   public func texts(locate: (String) -> String = \.self) -> [String] {
-    let files = ScriptCommand(command).mentionedPaths.map(locate)
-    let contents = files.compactMap { file in SmallFile.head(file, limit: SmallFile.maxTextSize) }
-    // A file with a zero byte is a binary.
-    let scripts = contents.filter { bytes in !bytes.contains(0) }
-    return [command.joined(separator: " ")] + scripts.map { bytes in String(decoding: bytes, as: UTF8.self) }
+    func read(_ paths: some Sequence<String>) -> [String] {
+      let contents = paths.compactMap { path in SmallFile.head(locate(path), limit: SmallFile.maxTextSize) }
+      // A file with a zero byte is a binary.
+      return contents.filter { !$0.contains(0) }.map { String(decoding: $0, as: UTF8.self) }
+    }
+    let scripts = read(ScriptCommand(command).mentionedPaths)
+    let lines = scripts.filter { $0.hasPrefix("#!") }.flatMap { $0.split(whereSeparator: \.isNewline) }
+    let words = lines.flatMap { line in line.prefix { $0 != "#" }.split { $0.isWhitespace || "\"'();&|=".contains($0) }
+    }
+    let called = words.filter { $0.hasPrefix("/") && $0.hasSuffix(".sh") }.map(String.init)
+    return [command.joined(separator: " ")] + scripts + read(called.uniqued.prefix(Self.maxCalledScripts))
   }
+
+  private static let maxCalledScripts: Int = 16
 
   /// The user and the groups that the script gets; nil if this host has no such user.
   private var account: Account? {
