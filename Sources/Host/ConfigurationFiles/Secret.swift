@@ -17,6 +17,7 @@ public enum Secret {
       throw Flaw(
         text: "this host's OpenSSL lacks AES-SIV, as in FIPS mode", adviceForHost: "remove the key to use plain VRRP")
     }
+    if let flaw = SavedValue(bytes).flaw { throw Flaw(text: flaw) }
     do throws(ClusterKeys.InvalidText) {
       return try ClusterKeys(text: SavedValue(bytes).text)
     } catch {
@@ -31,6 +32,7 @@ public enum Secret {
   }
 
   public static func password(in bytes: [UInt8]) throws(Flaw) -> SimplePassword {
+    if let flaw = SavedValue(bytes).flaw { throw Flaw(text: flaw) }
     guard let password = SimplePassword(SavedValue(bytes).firstLine) else {
       throw Flaw(text: "its first line must have 1 to 8 bytes; VRRPv2 carries 8")
     }

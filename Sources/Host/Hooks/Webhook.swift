@@ -73,7 +73,8 @@ public struct Webhook: Sendable {
     let type = request.headers.first { name, _ in name.lowercased() == "content-type" }?.value
     // A digit is valid both inside a string and as a value of its own, as in `{"id": ${id}}`.
     let sample = ClusterConfiguration.Request.fill(body) { _ in "1" }
-    let isJSON = type?.contains("json") ?? JSON.isObjectOrArray(sample)
+    // An object may take whole members from `values`.
+    let isJSON = type?.contains("json") ?? (JSON.isObjectOrArray(sample) || body.hasPrefix("{\""))
     if type == nil { message.headers["Content-Type"] = isJSON ? "application/json" : "text/plain; charset=utf-8" }
     let isForm = type?.contains("x-www-form-urlencoded") == true
     let content = fill(body) { value in
@@ -101,6 +102,7 @@ public struct Webhook: Sendable {
       path = "\(String(cString: directory))/\(name)"
     }
     guard let bytes = SmallFile.head(path) else { throw HookFailure("\(path): \(systemError(errno)) (\(fix))") }
+    if let flaw = SavedValue(bytes).flaw { throw HookFailure("\(path): \(flaw)") }
     let line = SavedValue(bytes).firstLine
     guard !line.isEmpty else { throw HookFailure("\(path): its first line is empty") }
     return line

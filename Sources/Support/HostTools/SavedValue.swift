@@ -18,6 +18,9 @@ public struct SavedValue: Sendable {
     bytes = Array(rest)
   }
 
+  /// Why the value is no text; nil if it is.
+  public var flaw: String? { bytes.contains(0) ? "it has zero bytes, as UTF-16 does; save it as UTF-8" : nil }
+
   public var text: String { String(decoding: bytes, as: UTF8.self) }
 
   /// The first line, without the blanks around it.

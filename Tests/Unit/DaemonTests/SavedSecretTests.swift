@@ -18,6 +18,14 @@ struct SavedSecretTests {
     #expect(SavedValue(saved("-5")).text == "-5")
   }
 
+  @Test("UTF-16 is named as the cause")
+  func utf16() {
+    let saved: [UInt8] = [0xff, 0xfe, 0x61, 0, 0x62, 0]
+    let password = #expect(throws: Secret.Flaw.self) { try Secret.password(in: saved) }
+    let key = #expect(throws: Secret.Flaw.self) { try Secret.clusterKeys(in: saved) }
+    #expect(password?.text.contains("UTF-16") == true && key?.text.contains("UTF-16") == true)
+  }
+
   @Test("A binary signing key loses only the line breaks at its end")
   func binaryKey() throws {
     let key: [UInt8] = [0x20, 0x0a] + Array(repeating: 0xff, count: 29) + [0x20]

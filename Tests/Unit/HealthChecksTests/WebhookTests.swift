@@ -38,6 +38,7 @@ struct WebhookTests {
     arguments: [
       ("[${cluster}] ${reason}", #"[c] "x""#, false), ("{${cluster}} ${reason}", #"{c} "x""#, false),
       ("[${reason}] [${cluster}]", #"["x"] [c]"#, false), ("${reason}", #""x""#, false),
+      (#"{"a": 1, ${cluster}}"#, #"{"a": 1, c}"#, true),
       (#"["${reason}"]"#, #"["\"x\""]"#, true), (#" {"a": "${reason}"}"#, #" {"a": "\"x\""}"#, true),
     ])
   func bodyType(template: String, sent: String, isJSON: Bool) throws {
