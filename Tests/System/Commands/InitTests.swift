@@ -248,6 +248,7 @@ struct InitTests {
         (["10.0.10.39", "--nodes", "10.0.10.31"], "with its prefix length"),
         (["10.0.10.39/24", "--nodes", "web1,web2"], "write NAME=ADDRESS"),
         (Self.usual + ["--check", "nginx"], "process=NAME"),
+        (Self.usual + ["--check", "process=“nginx”"], "a typographic quote"),
         (Self.usual + ["--check", "unit=nginx.socket"], "a systemd unit that has processes"),
         (Self.usual + ["--check", "http://10.0.10.31/"], "every node would check n1"),
         (Self.usual + ["--check", "script=/bin/ps | grep nginx"], "no shell"),

@@ -1,12 +1,12 @@
 /// A character that word processors and web pages put in place of a quote or a space. To YAML it is a letter, so it
 /// would silently become a part of a name or an argument.
-struct PastedCharacter {
+public struct PastedCharacter {
   private let scalar: Unicode.Scalar
-  private let name: String
+  public let name: String
   private let hint: String
 
   /// Nil for all other characters, including the apostrophe (U+2019), and the joiners that emoji and some scripts need.
-  init?(_ scalar: Unicode.Scalar) {
+  public init?(_ scalar: Unicode.Scalar) {
     self.scalar = scalar
     switch scalar.value {
     case 0xab, 0xbb, 0x2018, 0x201a...0x201f, 0x2039, 0x203a:

@@ -194,6 +194,9 @@ struct CheckArgument {
   init(_ text: String) throws {
     let prefix = String(text.prefix { $0 != "=" })
     let rest = String(text.dropFirst(prefix.count + 1))
+    if let pasted = text.unicodeScalars.lazy.compactMap(PastedCharacter.init).first {
+      throw ValidationError("it has \(pasted.name) (type it again)")
+    }
     guard !Self.isList(text) else {
       throw ValidationError("a comma does not separate checks (repeat --check; write a comma within a URL as %2C)")
     }
