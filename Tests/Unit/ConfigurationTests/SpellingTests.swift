@@ -159,6 +159,12 @@ import Testing
     #expect(broken.count == 1 && broken[0].contains("invalid YAML"), "\(broken)")
   }
 
+  @Test func aliasesRepeatNoErrorWithoutLimit() {
+    let keys = (0..<100).map { "k\($0): 1" }.joined(separator: ", ")
+    let found = diagnostics(of: clusterFile() + "\nalerts: [&m {\(keys)}, *m, *m]\n")
+    #expect(found.count == 101 && found[0].contains("only 100 of "), "\(found.prefix(2))")
+  }
+
   @Test func anApostropheIsText() throws {
     let cluster = try configuration(withTracker("script: [/bin/x, it’s]"))
     #expect(cluster.trackers[0].kind == .script(.program(path: "/bin/x", arguments: ["it’s"])))

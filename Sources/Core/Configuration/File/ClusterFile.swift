@@ -83,7 +83,7 @@ public enum ClusterFile {
     } catch {
       diagnostics.all += (error as? Diagnostics)?.all ?? []
     }
-    let found = diagnostics.all.map { completed(secrets.concealing($0), fileName: fileName, source: source) }
+    let found = diagnostics.limited.map { completed(secrets.concealing($0), fileName: fileName, source: source) }
     // Sorting is stable: at the same position, diagnostics stay in the order in which they were found.
     return Outcome(
       fileName: fileName, configuration: configuration, diagnostics: found.sorted { $0.position < $1.position },

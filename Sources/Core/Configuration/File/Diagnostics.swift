@@ -13,6 +13,15 @@ struct Diagnostics: Error {
 
   var haveErrors: Bool { all.contains { $0.severity == .error } }
 
+  /// The warnings, and at most 100 errors. A few aliases can repeat one mistake thousands of times.
+  var limited: [Diagnostic] {
+    let maxErrors = 100
+    let errors = all.filter { $0.severity == .error }
+    guard errors.count > maxErrors else { return all }
+    let rest = Diagnostic(position: .start, message: "only \(maxErrors) of \(errors.count) errors are shown", hint: nil)
+    return [rest] + errors.prefix(maxErrors) + all.filter { $0.severity != .error }
+  }
+
   mutating func add(_ other: Diagnostics) { all += other.all }
 
   mutating func error(_ message: String, at position: SourcePosition?, hint: String? = nil) {
