@@ -151,7 +151,7 @@ extension StatusSnapshot {
       successor: election.successor,
       trackers: trackerNames,
       checks: role.checks,
-      reachability: role.reachability,
+      reachability: verifyLogs[configuration.name]?.reachability(at: now),
       holders: election.holders)
   }
 
