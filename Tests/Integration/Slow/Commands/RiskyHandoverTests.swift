@@ -68,6 +68,17 @@ struct RiskyHandoverTests {
     }
   }
 
+  @Test("A repeated drain fails while the first one has left the address unreachable")
+  func repeatedDrain() async throws {
+    try await Cluster.withReachableAddress(Self.failingOver, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("drain", on: "n1")
+      try cluster["n2"].filterInput("tcp dport 80 drop")
+      try await cluster.awaitStatus(on: "n1", saying: "CRITICAL", "n2: demoted")
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains("is unreachable on n2"), "\(drain)")
+    }
+  }
+
   @Test("A drain waits for the new holder's hook, which may open the way for clients")
   func slowHook() async throws {
     let file = ClusterFile(more: ["verify: {tcp: 80}", "notify: {run: [/bin/sleep, '15'], when: active}"])

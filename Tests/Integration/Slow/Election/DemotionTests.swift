@@ -161,6 +161,27 @@ struct DemotionTests {
     }
   }
 
+  @Test("After an expiry without a sign of a repair, the status says why the node waits, and resume ends that")
+  func withheldFailback() async throws {
+    try await Cluster.withReachableAddress(file("preempt: true")) { cluster in
+      let filter = "iifname \(try cluster["n1"].ports()[0]) \(spoofingFilter)"
+      try await cluster.expectMove { try cluster.testbed.filterAtSwitch(table: "spoofing", [filter]) }
+      try await cluster.wait(until: "the demotion is saved") {
+        try cluster["n1"].shell("cat /run/vipd/state.json").contains("unreachable_holder")
+      }
+      // The simulator covers the ten minutes.
+      let daemon = try cluster.daemon("n1")
+      daemon.kill()
+      daemon.waitBlocking()
+      try cluster["n1"].perform("sed -i s/unreachable_holder/expired/ /run/vipd/state.json")
+      _ = try cluster.start("n1", executable: nil)
+      try await cluster.awaitStatus(on: "n2", saying: "does not take 10.0.10.39 back", "`vipctl resume` on n1")
+      #expect(cluster["n2"].holds(Cluster.address))
+      try cluster.command("resume", on: "n1")
+      try await cluster.holder(is: "n1")
+    }
+  }
+
   @Test("If the handover fails, the node stays demoted, and the address moves as soon as it can")
   func failedHandover() async throws {
     try await Cluster.withReachableAddress(file()) { cluster in
