@@ -177,7 +177,8 @@ struct InitCommand: AsyncParsableCommand {
     if check.contains(where: \.requestsPage) {
       notes.append("A site's check waits 5 s, to tolerate a crowd, so a hung site is replaced after 10 to 11 s.")
     }
-    if traefik != nil || check.contains(where: { $0.kind == "http" && !$0.requestsPage }) {
+    let hasOtherHTTPCheck = check.contains { $0.kind == "http" && !$0.requestsPage }
+    if traefik != nil || hasOtherHTTPCheck {
       let checks = notes.isEmpty ? "HTTP checks" : "The other HTTP checks"
       notes.append("\(checks) wait 2 s for a response, so a hung service is replaced after about 4.5 s.")
     }

@@ -44,7 +44,9 @@ struct NewHolderCheck {
       for demotion in demotions(in: summary) where !knownDemotions.contains(demotion) {
         // The addresses leave a demoted node, so the results that follow are about another holder.
         guard acceptsAnyHolder else { throw CommandFailure(printable("\(demotion)")) }
-        let stuck = addresses.filter { $0.holders == [demotion.node] && !$0.isReady && $0.state.isFailure }
+        let stuck = addresses.filter { address in
+          address.holders == [demotion.node] && !address.isReady && address.state.isFailure
+        }
         guard stuck.isEmpty else { return failure(of: stuck) }
         Terminal.write(printable("\(demotion)") + "\n")
         knownDemotions.append(demotion)

@@ -26,7 +26,8 @@ extension NodeStatus {
     let exposed = summary.addresses.filter { $0.holders.contains(node) && !$0.isReady }.map(\.virtualRouter)
     let obstacles = nodes.filter { other in
       guard other.node != node, let report = other.report else { return false }
-      return report.roles.contains { exposed.contains($0.name) && ($0.isDemoted || report.isDrained) }
+      let roles = report.roles.filter { exposed.contains($0.name) }
+      return report.isDrained ? !roles.isEmpty : roles.contains(where: \.isDemoted)
     }
     return obstacles.map(\.node).compactMap(resumeHint)
   }
