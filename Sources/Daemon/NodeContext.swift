@@ -16,6 +16,7 @@ final class NodeContext {
 
   /// The cluster file that is in effect.
   private(set) var cluster: ClusterConfiguration
+  private var digest: String
   /// When ``cluster`` was last replaced.
   private(set) var configuredAt = Instant.now()
   /// Whether vipd has begun to end. It then takes no more commands, files, or results of checks.
@@ -24,23 +25,26 @@ final class NodeContext {
   private let connect: HelperLink.Connect
 
   init(
-    name: NodeName, cluster: ClusterConfiguration, driver: NodeDriver, reporter: Reporter, store: StateStore,
+    name: NodeName, file: LoadedConfiguration, driver: NodeDriver, reporter: Reporter, store: StateStore,
     connect: @escaping HelperLink.Connect
   ) {
     self.name = name
-    self.cluster = cluster
+    cluster = file.cluster
+    digest = file.digest
     self.driver = driver
     self.reporter = reporter
     self.store = store
     self.connect = connect
-    use(cluster)
+    use(file)
   }
 
   /// The virtual routers of ``cluster`` in which this node participates.
   var ownRouters: [VirtualRouterConfiguration] { cluster.virtualRouters(for: name) }
 
-  func use(_ cluster: ClusterConfiguration) {
-    self.cluster = cluster
+  func use(_ file: LoadedConfiguration) {
+    cluster = file.cluster
+    digest = file.digest
+    for helper in helpers.values { helper.keepFile(digest) }
     configuredAt = .now()
     driver.isSigning = cluster.signing != nil
   }
@@ -55,7 +59,9 @@ final class NodeContext {
 
   /// The link to a helper. Its process starts with its first job.
   func helper(_ kind: HelperKind) -> HelperLink {
-    let helper = helpers[kind] ?? HelperLink(kind, logger: reporter.logger, connect: connect)
+    if let helper = helpers[kind] { return helper }
+    let helper = HelperLink(kind, logger: reporter.logger, connect: connect)
+    helper.keepFile(digest)
     helpers[kind] = helper
     return helper
   }

@@ -91,7 +91,8 @@ actor RunningNode {
     self.events = events
     watchdog = setup.watchdog
     context = NodeContext(
-      name: setup.node, cluster: cluster, driver: driver, reporter: reporter, store: store, connect: setup.connect)
+      name: setup.node, file: setup.configuration, driver: driver, reporter: reporter, store: store,
+      connect: setup.connect)
     trackers = TrackerSupervisor(context, verifications: Verifications(reportingTo: verifications))
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
     alerts = Alerts(context, monitor: monitor)
@@ -206,12 +207,12 @@ actor RunningNode {
       return
     }
     // A rejection is in the log and in the status.
-    _ = try? await reload()
+    _ = try? await reload(ReloadRequest())
   }
 
-  private func reload() async throws(ControlFailure) -> ControlConfirmation {
+  private func reload(_ request: ReloadRequest) async throws(ControlFailure) -> ControlConfirmation {
     defer { startPendingReload() }
-    return try await reloader.reload()
+    return try await reloader.reload(request)
   }
 
   func checkForEdits() async { await reloader.checkForEdits() }
@@ -317,8 +318,7 @@ extension RunningNode: ControlSource {
     let drainCommands = DrainCommands(
       context: context, drains: drains, connections: setup.connections, monitor: monitor, risks: risks)
     switch command {
-    case .reload: return try await reload()
-    case .compareFiles: return ControlConfirmation(try await reloader.compareFiles())
+    case .reload(let request): return try await reload(request)
     case .drain(let request): return ControlConfirmation(try await drainCommands.drain(request))
     case .resume: return ControlConfirmation(try await drainCommands.resume())
     case .move(let successor, let words):

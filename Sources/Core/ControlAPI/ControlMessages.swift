@@ -7,11 +7,16 @@ public struct ControlFailure: Codable, Sendable, Hashable, Error, CustomStringCo
   /// What may become true within seconds, so that the same command succeeds: `port 443 is open on web2`. The command has
   /// changed nothing. Nil for other errors.
   public var awaitedCondition: String?
+  /// The plan of a reload that was refused, or of a dry run that has found changes; nil for other errors.
+  public var plan: ReloadPlan?
 
-  public init(_ error: String) { self.error = error }
+  public init(_ error: String, plan: ReloadPlan? = nil) {
+    self.error = error
+    self.plan = plan
+  }
 
   enum CodingKeys: String, CodingKey {
-    case error
+    case error, plan
     case awaitedCondition = "awaited_condition"
   }
 
@@ -25,15 +30,40 @@ public struct ControlConfirmation: Codable, Sendable, Hashable {
   public var virtualRouters: [String]?
   /// The warnings about the file that a reload has applied, one line each; nil for other commands.
   public var warnings: [String]?
+  /// What a reload has done; nil for other commands.
+  public var plan: ReloadPlan?
 
-  public init(_ message: String, virtualRouters: [String]? = nil, warnings: [String]? = nil) {
+  public init(_ message: String, virtualRouters: [String]? = nil, plan: ReloadPlan? = nil) {
     self.message = message
     self.virtualRouters = virtualRouters
-    self.warnings = warnings
+    self.plan = plan
+    warnings = plan?.warnings
   }
 
   enum CodingKeys: String, CodingKey {
-    case message, warnings
+    case message, warnings, plan
     case virtualRouters = "virtual_routers"
+  }
+}
+
+/// The options of `vipctl reload`.
+public struct ReloadRequest: Sendable, Hashable {
+  /// Whether the file is only tried.
+  public var isDryRun: Bool
+  /// Whether the file is applied even if it makes things worse.
+  public var isForced: Bool
+  /// Whether a dry run tries the staged file instead of the cluster file.
+  public var isStaged: Bool
+
+  public init(isDryRun: Bool = false, isForced: Bool = false, isStaged: Bool = false) {
+    self.isDryRun = isDryRun
+    self.isForced = isForced
+    self.isStaged = isStaged
+  }
+
+  /// `?dry_run=true&force=true`; empty without options.
+  public var query: String {
+    let options = [("dry_run", isDryRun), ("force", isForced), ("staged", isStaged)].filter(\.1)
+    return options.isEmpty ? "" : "?" + options.map { name, _ in "\(name)=true" }.joined(separator: "&")
   }
 }

@@ -6,9 +6,7 @@ import ControlAPI
 /// A command of an admin, as the control server passes it to the daemon.
 public enum ControlCommand: Sendable {
   /// Reads the cluster file again and applies it. A rejected file does not change anything.
-  case reload
-  /// Fails if a reload would fail, or would change anything.
-  case compareFiles
+  case reload(ReloadRequest)
   /// Moves this node's addresses to other nodes and keeps it out of elections.
   case drain(DrainRequest)
   /// Moves addresses to a node, which keeps them until it fails.
@@ -21,7 +19,7 @@ public enum ControlCommand: Sendable {
   /// The command's name in messages.
   var verb: String {
     switch self {
-    case .reload, .compareFiles: "reload"
+    case .reload: "reload"
     case .drain: "drain"
     case .move: "move"
     case .resume: "resume"
@@ -67,13 +65,19 @@ extension ControlCommand {
     return .drain(request)
   }
 
-  /// Parses `dry_run=true`, or an empty query.
+  /// Parses `dry_run=true&force=true&staged=true`. Each option may be missing.
   static func reload(query: Substring) throws(ControlFailure) -> ControlCommand {
-    switch query {
-    case "": .reload
-    case "dry_run=true": .compareFiles
-    default: throw ControlFailure("\(query.prefix(maxQuoted)): unknown option (use dry_run=true)")
+    var request = ReloadRequest()
+    for option in query.split(separator: "&") {
+      switch option {
+      case "dry_run=true": request.isDryRun = true
+      case "force=true": request.isForced = true
+      case "staged=true": request.isStaged = true
+      default: throw ControlFailure("\(option.prefix(maxQuoted)): unknown option (use dry_run=true or force=true)")
+      }
     }
+    guard request.isDryRun || !request.isStaged else { throw ControlFailure("staged: only a dry run can use it") }
+    return .reload(request)
   }
 
   /// Parses `to=NODE&only=ADDRESS`. The option `only` can be repeated, or missing.

@@ -53,7 +53,7 @@ enum ControlRoute: String, CaseIterable, Sendable {
     case .status: "the complete status of this node, as JSON"
     case .events: "events as they happen, as server-sent events"
     case .history: "the last 1,000 transitions, as JSON"
-    case .reload: "reload the cluster file (Unix socket only)"
+    case .reload: "reload the cluster file; ?dry_run=true&force=true (Unix socket only)"
     case .move: "move addresses to a node; ?to=NODE&only=ADDRESS (Unix socket only)"
     case .drain: "move the addresses to other nodes; ?for=SECONDS&force=true (Unix socket only)"
     case .resume: "end a drain, a demotion, or a move (Unix socket only)"

@@ -42,7 +42,7 @@ public struct Helper {
   public static func main(_ kind: HelperKind, source: ClusterSource) -> Int32 {
     _ = kind.name.withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
     clinux_report_crashes("\(kind.name) \(vipdVersion)")
-    var helper = Helper(kind, source: source, socket: STDIN_FILENO)
+    var helper = Helper(kind, source: source, socket: STDIN_FILENO, keptFile: .inherited())
     do throws(ControlFailure) {
       try Privileges.drop(for: kind, dockerSockets: helper.definitions.dockerSockets)
     } catch {
@@ -55,10 +55,10 @@ public struct Helper {
     return 0
   }
 
-  init(_ kind: HelperKind, source: ClusterSource, socket: CInt) {
+  init(_ kind: HelperKind, source: ClusterSource, socket: CInt, keptFile: KeptFile? = nil) {
     self.kind = kind
     channel = JobChannel(socket)
-    definitions = JobDefinitions(for: kind, in: source)
+    definitions = JobDefinitions(for: kind, in: source, keptFile: keptFile)
   }
 
   /// Blocks until vipd has closed the connection, and all programs have ended.
@@ -157,6 +157,7 @@ extension Helper {
       guard let message else { return }
       let call = AlertCall(alert, message: message, cluster: definitions.cluster)
       tasks[id] = Task { report(Job.Result(ofAlert: await call.perform())) }
+    case .keepFile(let digest): definitions.keep(digest)
     case .mesh:
       guard kind == .docker else { throw ControlFailure("it does not query Docker") }
       tasks[id] = Task { await RoutingMesh.watch { report(.mesh($0)) } }

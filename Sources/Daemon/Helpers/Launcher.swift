@@ -25,6 +25,7 @@ struct Launcher {
   private let allowsRoot: Bool
   /// The last helper of each kind.
   private var helpers: [HelperKind: Child] = [:]
+  private var keptFiles: [HelperKind: KeptFile] = [:]
 
   private struct Child {
     let pid: pid_t
@@ -135,6 +136,7 @@ extension Launcher {
         .error, "\(kind.name): the cluster file had no root jobs at startup (restart vipd)")
     }
     if let old = helpers.removeValue(forKey: kind) { killSession(of: old) }
+    if keptFiles[kind] == nil { keptFiles[kind] = .inMemory() }
     let pid = clinux_fork()
     guard pid >= 0 else { return }
     if pid == 0 { becomeHelper(kind, socket: socket) }
@@ -146,6 +148,7 @@ extension Launcher {
     setsid()
     signal(SIGCHLD, SIG_DFL)
     dup2(socket, STDIN_FILENO)
+    keptFiles[kind]?.bequeath()
     let arguments: [String] = [program, "--helper", kind.rawValue] + CommandLine.arguments.dropFirst()
     execv(program, arguments.map { strdup($0) } + [nil])
     LogOutput.shared.write(.error, "\(kind.name): cannot start \(program): \(systemError(errno))")

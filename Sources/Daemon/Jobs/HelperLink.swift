@@ -26,6 +26,8 @@ final class HelperLink: Sendable {
   private struct State {
     var jobs: [String: Entry] = [:]
     var serial = 0
+    /// Names the cluster file that is in effect. Unlike the jobs, it is no reason to start a helper.
+    var fileMessage: JobMessage<Job>?
     var channel = Channel.disconnected
     var hasThread = false
     /// The calls of `finish()` that wait for the thread's end.
@@ -97,6 +99,15 @@ final class HelperLink: Sendable {
   /// Asks for an early check of a tracker job. The next helper need not know, because it begins with a check.
   func recheck(_ id: String) {
     state.withLock { $0.channel.send(JobMessage(id: "recheck \(id)", serial: 0, content: .recheck(of: id))) }
+  }
+
+  /// Tells this helper, and each later one, which cluster file is in effect.
+  func keepFile(_ digest: String) {
+    let message = JobMessage<Job>(id: "file", serial: 0, content: .keepFile(digest: digest))
+    state.withLock { state in
+      state.fileMessage = message
+      state.channel.send(message)
+    }
   }
 
   /// Shows the helper that the calling thread runs.
@@ -195,6 +206,7 @@ extension HelperLink {
   private func attach(_ channel: Channel) {
     state.withLock { state in
       state.channel = channel
+      if let message = state.fileMessage { channel.send(message) }
       for (id, entry) in state.jobs {
         state.jobs[id]?.hasResult = false
         channel.send(entry.message)

@@ -39,9 +39,11 @@ enum Job: Codable, Sendable {
   case alert(digest: String, AlertMessage?)
   /// Report the services in the routing mesh every few seconds.
   case mesh
+  /// Keep a copy of the cluster file with this digest, which is now in effect. There is no result.
+  case keepFile(digest: String)
 
   private enum CodingKeys: String, CodingKey {
-    case tracker, recheck, verify, portSurvey, follow, alert, mesh
+    case tracker, recheck, verify, portSurvey, follow, alert, mesh, keepFile
     case outageSurvey = "crossCheck"
   }
 

@@ -8,7 +8,7 @@ import ProblemTypes
 /// The cluster file and the cluster key on disk.
 public struct ClusterSource: Sendable {
   /// The cluster file's path.
-  let path: String
+  private(set) var path: String
   let keyFile: KeyFile
   /// Whether vipd was started as root. The next vipd can then open files that this one no longer can.
   private let startsAsRoot = geteuid() == 0
@@ -27,6 +27,23 @@ public struct ClusterSource: Sendable {
     }
   }
 
+  /// This source with the staged file in place of the cluster file. May block.
+  ///
+  /// - Throws: Unless both files have the same owner. In a shared directory, anyone could create the staged one.
+  func staged() throws(ControlFailure) -> ClusterSource {
+    var staged = self
+    staged.path = ClusterFile.stagedPath(for: path)
+    guard let owner = staged.owner, owner == self.owner else {
+      throw ControlFailure("\(staged.path): it must exist, and have the same owner as \(path)")
+    }
+    return staged
+  }
+
+  private var owner: uid_t? {
+    var status = stat()
+    return stat(path, &status) == 0 ? status.st_uid : nil
+  }
+
   /// Reads and parses the cluster file. Mistakes in the text are part of the result, and are not thrown.
   func outcome() throws(LoadFailure) -> ClusterFile.Outcome { parse(try contents()) }
 
@@ -35,10 +52,11 @@ public struct ClusterSource: Sendable {
   }
 
   /// Reads on another thread, because disks may be slow.
-  nonisolated(nonsending) func load() async throws(ControlFailure) -> LoadedConfiguration {
+  nonisolated(nonsending) func load(isStaged: Bool = false) async throws(ControlFailure) -> LoadedConfiguration {
     try await WorkerThread.reader.run { () throws(ControlFailure) in
+      let source = isStaged ? try staged() : self
       do throws(LoadFailure) {
-        return try LoadedConfiguration(self)
+        return try LoadedConfiguration(source)
       } catch {
         throw ControlFailure(error.description)
       }

@@ -10,7 +10,8 @@ import RouterTypes
 import Status
 import TextOutput
 
-/// Reads the cluster file again. An invalid file is rejected, and the current one stays in effect.
+/// Reads the cluster file again, and tries it. A file that is invalid, or would make things worse, is rejected, and the
+/// current one stays in effect.
 final class Reloader {
   private static let editCheckInterval = Duration.seconds(10)
 
@@ -60,52 +61,106 @@ final class Reloader {
     switch diskState {
     case .unreadable(let problems): return problems
     case .edited where lastRejection == nil:
-      let text = "\(source.path) was edited but not reloaded, so checks and hooks may fail if a helper restarts"
+      let text = "\(source.path) was edited but not reloaded, so a restart or a reboot would apply it untried"
       return [Problem(.notReloaded, text, advice: "run `vipctl reload`, or undo the edit")]
     case .edited, .unchanged: return []
     }
   }
 
   /// The problem that the file has changes that a reload cannot apply; nil if it has none.
-  var pendingRestart: Problem? {
-    guard context.cluster.control != runningControl else { return nil }
+  var pendingRestart: Problem? { pendingRestart(for: context.cluster) }
+
+  private func pendingRestart(for file: ClusterConfiguration) -> Problem? {
+    guard file.control != runningControl else { return nil }
     return Problem(
       .restartNeeded, "changes under 'control' take effect when vipd is restarted",
       advice: "restart vipd there; \(Problem.restartCondition)")
   }
 
   /// The problem of a node that the file does not name; nil if the file names it.
-  var absence: Problem? {
-    guard context.cluster.node(named: context.name) == nil else { return nil }
+  var absence: Problem? { absence(in: context.cluster) }
+
+  private func absence(in file: ClusterConfiguration) -> Problem? {
+    guard file.node(named: context.name) == nil else { return nil }
     return Problem(
       .clusterFile, "\(source.path) does not name \(context.name), so this node holds no address",
       advice: "add the node to the file, or stop and disable vipd here")
   }
 
   /// - Returns: What has changed, and the file's warnings.
-  nonisolated(nonsending) func reload() async throws(ControlFailure) -> ControlConfirmation {
+  nonisolated(nonsending) func reload(_ request: ReloadRequest) async throws(ControlFailure) -> ControlConfirmation {
     guard !isReloading else { throw ControlFailure("a reload is already in progress (try again when it has finished)") }
     try context.requireRunning()
     isReloading = true
     defer { isReloading = false }
+    if request.isDryRun { return try await dryRun(request) }
     do throws(ControlFailure) {
       let loaded = try await source.load()
-      try requireHelpers(for: loaded.cluster)
-      try validateAndWidenFilter(loaded.cluster)
-      await trackers.checkCandidates(of: loaded.cluster)
-      try context.requireRunning()
-      // Again, because the host may have changed in the meantime.
-      try validateAndWidenFilter(loaded.cluster)
+      let plan = try await trial(of: loaded, request)
+      guard plan.verdict != .refused else {
+        let cure = "nothing has changed (correct the file, or apply it anyway with `vipctl reload --force`)"
+        throw ControlFailure((plan.refusals + ["\(source.path): \(cure)"]).joined(separator: "\n"), plan: plan)
+      }
       lastRejection = nil
       diskState = .unchanged
-      let changes = apply(loaded)
+      let message = (plan.changes + plan.checks.map(\.text)).joined(separator: "; ")
+      apply(loaded)
+      context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
       await driver.waitForKernel()
-      return ControlConfirmation(changes, warnings: loaded.labeledWarnings)
+      return ControlConfirmation(message, plan: plan)
     } catch {
-      lastRejection = error.error
       reject(because: error.error)
       throw error
     }
+  }
+
+  /// Throws if the cluster file or a key on disk is unreadable, or differs from the one in effect. A package upgrade
+  /// asks this before it restarts vipd, because the restart would fail, or apply an edit that nobody has reloaded.
+  private nonisolated(nonsending) func dryRun(_ request: ReloadRequest) async throws(ControlFailure)
+    -> ControlConfirmation
+  {
+    defer { endTrial() }
+    if case .unreadable(let problems) = await source.diskState(since: accepted) {
+      throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
+    }
+    let plan = try await trial(of: source.load(isStaged: request.isStaged), request)
+    guard plan.verdict == .unchanged else {
+      throw ControlFailure("\(source.path), a key, or a password was changed, and has not been reloaded", plan: plan)
+    }
+    return ControlConfirmation("a reload would change nothing", plan: plan)
+  }
+
+  /// Runs the file's new checks, and works out what it would do. ``apply(_:)`` or ``endTrial()`` must follow.
+  ///
+  /// - Throws: If the running daemon cannot apply the file, even by force.
+  private nonisolated(nonsending) func trial(of loaded: LoadedConfiguration, _ request: ReloadRequest)
+    async throws(ControlFailure) -> ReloadPlan
+  {
+    let file = loaded.cluster
+    try requireHelpers(for: file)
+    try validateAndWidenFilter(file)
+    await trackers.checkCandidates(of: file)
+    try context.requireRunning()
+    // Again, because the host may have changed in the meantime.
+    try validateAndWidenFilter(file)
+
+    let checks = trackers.trials(of: file)
+    let forecast = MoveForecast(of: driver.node, trackers: trackers.candidateResults, at: .now())
+    var plan = ReloadPlan(node: context.name.rawValue)
+    plan.changes = loaded.changes(since: accepted, on: context.name)
+    plan.changes += [absence(in: file)?.sentence, pendingRestart(for: file)?.text].compactMap(\.self)
+    plan.checks = checks.map(\.result)
+    plan.refusals = checks.filter(\.makesThingsWorse).map(\.result.text)
+    plan.needsRestart = pendingRestart(for: file) != nil
+    plan.warnings = loaded.labeledWarnings
+    if loaded.isEquivalent(to: accepted) {
+      plan.verdict = .unchanged
+      return plan
+    }
+    plan.moves = forecast.moves(
+      under: file.virtualRouters(for: context.name), remaining: file.virtualRouters.map(\.name.rawValue))
+    plan.verdict = plan.refusals.isEmpty || request.isForced ? .accepted : .refused
+    return plan
   }
 
   /// Whether ``checkForEdits()`` must be called now.
@@ -121,20 +176,6 @@ final class Reloader {
     context.reporter.statusChanged()
   }
 
-  /// Throws if the cluster file or a key on disk is unreadable, or differs from the one in effect. A package upgrade
-  /// asks this before it restarts vipd, because the restart would fail, or apply an edit that nobody has reloaded.
-  nonisolated(nonsending) func compareFiles() async throws(ControlFailure) -> String {
-    if case .unreadable(let problems) = await source.diskState(since: accepted) {
-      throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
-    }
-    let loaded = try await source.load()
-    // `cluster` also has the signing keys and passwords that the file only refers to.
-    guard loaded.digest == digest, loaded.cluster == accepted.cluster, loaded.key.keys == accepted.key.keys else {
-      throw ControlFailure("\(source.path), a key, or a password was changed, and has not been reloaded")
-    }
-    return "a reload would change nothing"
-  }
-
   /// Throws if `file` has a job for a helper that cannot be started. Its checks would fail, and move the address.
   private func requireHelpers(for file: ClusterConfiguration) throws(ControlFailure) {
     guard !allowsRoot, file.helpers(on: context.name).contains(.root) else { return }
@@ -144,7 +185,7 @@ final class Reloader {
   }
 
   /// Throws if the running daemon cannot apply `cluster`. Otherwise the kernel's packet filter now passes the
-  /// advertisements of both files; ``reject(because:)`` narrows it again.
+  /// advertisements of both files; ``endTrial()`` narrows it again.
   private func validateAndWidenFilter(_ cluster: ClusterConfiguration) throws(ControlFailure) {
     let hostAddresses = Set(driver.node.host.interfaces.flatMap(\.addresses).map(\.ip))
     if cluster.node(named: context.name) == nil, let renamed = try? cluster.node(holding: hostAddresses) {
@@ -168,62 +209,30 @@ final class Reloader {
     try driver.host.setReceptionFilter(ReceptionFilter(for: routers + driver.node.routers.map(\.configuration)))
   }
 
-  private func reject(because reason: String) {
+  private func endTrial() {
     trackers.discardCandidates()
     // If this fails, the filter only passes more packets than it needs to.
     try? setReceptionFilter(adding: [])
+  }
+
+  private func reject(because reason: String) {
+    endTrial()
+    lastRejection = reason
     let message = "\(source.path): rejected, keeping the current configuration:"
     context.reporter.logger.error("\(message)\n\(reason)")
     context.reporter.publish(.configuration, "\(message) \(ProgramOutput.quoted(reason))")
   }
 
-  private func apply(_ loaded: LoadedConfiguration) -> String {
-    let oldCluster = context.cluster
-    let oldRouters = driver.node.configurations
-    context.use(loaded.cluster)
+  private func apply(_ loaded: LoadedConfiguration) {
+    context.use(loaded)
     accepted = loaded
-
-    let checkResults = trackers.candidateResults
-    let keyChange = driver.batch { () -> String? in
-      let change = apply(loaded.key)
+    driver.batch {
+      if loaded.key.keys != driver.node.members.keys { driver.submit(.keys(loaded.key.keys)) }
       trackers.promoteCandidates()
       driver.submit(.reconfigure(context.ownRouters, trackers: trackers.results))
       hooks.applyConfiguration(because: "the cluster file has changed")
-      return change
     }
     alerts.applyConfiguration()
-
-    var changes = [routerChanges(since: oldRouters, in: oldCluster)]
-    changes += loaded.cluster.addressChanges(since: oldCluster)
-    changes += [keyChange, absence?.sentence, pendingRestart?.text].compactMap(\.self)
-    let message = (changes + checkResults).joined(separator: "; ")
     for warning in loaded.warnings { context.reporter.logger.warning("\(warning)") }
-    context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
-    return message
-  }
-
-  /// - Returns: What has changed, for the admin; nil if the key is the same.
-  private func apply(_ key: KeyFile.Reading) -> String? {
-    guard key.keys != driver.node.members.keys else { return nil }
-    driver.submit(.keys(key.keys))
-    guard let keys = key.keys else { return "the cluster key is gone" }
-    let others = keys.alsoAccepted.map { key in ", and also accepts \(key.fingerprint)" }
-    return "this node now uses the cluster key \(keys.sealing.fingerprint)" + others.joined()
-  }
-
-  private func routerChanges(since oldRouters: [VirtualRouterConfiguration], in oldCluster: ClusterConfiguration)
-    -> String
-  {
-    let withChangedJobs = context.cluster.virtualRouters.filter { new in
-      guard let old = oldCluster.virtualRouters.first(where: { $0.vrid == new.vrid }) else { return false }
-      return old.notify != new.notify || old.verify != new.verify
-    }
-    let editedTrackers = context.cluster.trackers.filter { new in
-      guard let old = oldCluster.tracker(named: new.name) else { return false }
-      return old != new
-    }
-    return driver.node.configurations.changes(
-      since: oldRouters, changedJobs: withChangedJobs.map(\.vrid), changedTrackers: editedTrackers.map(\.name.rawValue),
-      haveAlertsChanged: context.cluster.alerts != oldCluster.alerts)
   }
 }

@@ -114,31 +114,33 @@ final class TrackerSupervisor {
     }
   }
 
-  /// The result of each tracker that a reload adds, changes, or makes stricter, for the admin:
-  /// `tracker site now fails: connection refused`.
-  ///
-  /// The example playbook stops at the words "now fails", so only a failure that this reload makes count has them.
-  var candidateResults: [String] {
-    let stricter = stricterTrackers
+  /// The result of each tracker, with the candidates in place of the trackers that they would replace.
+  var candidateResults: [String: TrackerResult] {
+    running.merging(candidates) { _, candidate in candidate }.compactMapValues(\.result)
+  }
+
+  /// The trial of each tracker that `file` adds, changes, or makes stricter, after ``checkCandidates(of:)``.
+  func trials(of file: ClusterConfiguration) -> [CheckTrial] {
+    let node = context.driver.node
+    let routers = file.virtualRouters(for: context.name)
+    let stricter = stricterTrackers(in: routers)
+    let stricterOnHolder = stricterTrackers(in: routers.filter { node.routers[$0.vrid]?.isActive == true })
     let affected = candidates.merging(running.filter { stricter.contains($0.key) }) { candidate, _ in candidate }
-    let isDrained = context.driver.node.conditions.drain != nil
+    let dropped = running.values.filter { file.tracker(named: $0.check.name) == nil }
     return affected.sorted { $0.key < $1.key }.map { name, tracker in
-      let report = tracker.lastReport
-      if report?.isUp == true { return "tracker \(name) passes" }
-      var detail = report?.detail ?? "it has no result"
-      if report?.isHelperFault != true, let advice = tracker.check.privilegeAdvice { detail += " (\(advice))" }
-      let isExpected = isDrained || tracker.check.isPrimary || report?.benignCause == .elsewhere
-      let wasUp = running[name]?.lastReport?.isUp
-      if isExpected, wasUp != true { return "tracker \(name) does not pass on this node: \(detail)" }
-      let isOldFailure = wasUp == false && !stricter.contains(name)
-      return "tracker \(name) \(isOldFailure ? "still" : "now") fails: \(detail)"
+      // A tracker that only has a new name is the same check.
+      let renamed = dropped.first { $0.check.kind == tracker.check.kind }
+      let predecessor = running[name] ?? renamed
+      return CheckTrial(
+        check: tracker.check, report: tracker.lastReport, wasUp: predecessor?.lastReport?.isUp,
+        isStricterOnHolder: stricterOnHolder.contains(name) && renamed == nil, isDrained: node.conditions.drain != nil)
     }
   }
 
-  /// The trackers that the new file adds to a virtual router, or gives weight 0. The node must still have the old file.
-  private var stricterTrackers: Set<String> {
+  /// The trackers that new virtual routers add to the present ones, or give weight 0.
+  private func stricterTrackers(in routers: [VirtualRouterConfiguration]) -> Set<String> {
     var names: Set<String> = []
-    for router in context.ownRouters {
+    for router in routers {
       let oldTrackers = context.driver.node.routers[router.vrid]?.configuration.trackers ?? []
       for new in router.trackers {
         let oldWeight = oldTrackers.first { $0.tracker == new.tracker }?.weight

@@ -13,6 +13,9 @@ public enum ClusterFile {
   /// The size limit of a file, in bytes. A larger file is an error.
   public static let maxSize = YAMLParser.maxBytes
 
+  /// The path at which `vipctl apply` puts a file, so that a node can try it before it replaces the one at `path`.
+  public static func stagedPath(for path: String) -> String { path + ".staged" }
+
   /// The command that lets vipd and its helpers read a cluster file, and that lets the root helper trust it.
   public static func repair(_ path: String) -> String {
     "`chown root:vipd \(path.shellWord) && chmod 640 \(path.shellWord)`"
@@ -31,8 +34,6 @@ public enum ClusterFile {
     public let digest: String
     /// `control.socket`, even if other keys have errors: vipctl must still reach the vipd that has rejected them.
     public let controlSocket: String?
-    /// The trackers without errors of their own: a helper that restarts must still run them after a rejected edit.
-    public let validTrackers: [ClusterConfiguration.Tracker]
 
     /// The configuration.
     /// - Throws: `InvalidClusterFile` with all diagnostics if there is none.
@@ -71,13 +72,11 @@ public enum ClusterFile {
     var diagnostics = Diagnostics()
     var configuration: ClusterConfiguration?
     var controlSocket: String?
-    var validTrackers: [ClusterConfiguration.Tracker] = []
     var secrets = SecretSections()
     do {
       let root = try YAMLParser.parse(source, diagnostics: &diagnostics)
       secrets = SecretSections(of: root)
       controlSocket = root["control"]?["socket"]?.text
-      validTrackers = root["trackers"].map(ClusterConfiguration.Tracker.readValid) ?? []
       configuration = try self.configuration(from: root, localOnly: localOnly, diagnostics: &diagnostics)
       if let configuration, let programs { diagnostics.add(programs.diagnostics(in: configuration, root: root)) }
     } catch {
@@ -87,8 +86,7 @@ public enum ClusterFile {
     // Sorting is stable: at the same position, diagnostics stay in the order in which they were found.
     return Outcome(
       fileName: fileName, configuration: configuration, diagnostics: found.sorted { $0.position < $1.position },
-      digest: digest(of: bytes), controlSocket: controlSocket,
-      validTrackers: validTrackers)
+      digest: digest(of: bytes), controlSocket: controlSocket)
   }
 
   /// The diagnostic with the file's name and the source line, and without passwords or terminal escapes.

@@ -184,12 +184,6 @@ extension ClusterConfiguration.Tracker {
     return try trackers.readAll(read)
   }
 
-  /// Leaves out the trackers whose errors ``readAll(_:)`` reports.
-  static func readValid(_ node: YAMLNode) -> [Self] {
-    guard case .mapping(let trackers) = node.content else { return [] }
-    return trackers.compactMap { try? read($0) }
-  }
-
   private static func read(_ node: YAMLNode) throws -> Self {
     guard let name = TrackerName(node.key) else {
       throw node.error("a tracker's name must be up to 64 letters, digits, '.', '_', and '-'", atKey: true)

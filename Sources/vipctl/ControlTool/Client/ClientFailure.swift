@@ -1,3 +1,4 @@
+import ControlAPI
 import Glibc
 import HTTPClient
 import Status
@@ -23,6 +24,8 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
   case rejected(status: Int, String)
   /// vipd has refused a drain or a move for this reason, which ends if the condition becomes true.
   case premature(String, awaitedCondition: String)
+  /// vipd has tried a cluster file, and has not applied it, for this reason.
+  case notApplied(String, ReloadPlan)
 
   init(_ failure: ConnectionFailure, _ endpoint: ServiceEndpoint, timeout: Duration) {
     self =
@@ -46,7 +49,8 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
     case .disconnected(let endpoint): "vipd at \(endpoint) closed the connection (it is stopping or restarting)"
     case .notVipd(let endpoint, let reason): "\(endpoint): not a response from vipd: \(printable(reason))"
     // A cluster file may have several errors, each on its own line.
-    case .rejected(_, let reason), .premature(let reason, _): printableLines(reason).joined(separator: "\n")
+    case .rejected(_, let reason), .premature(let reason, _), .notApplied(let reason, _):
+      printableLines(reason).joined(separator: "\n")
     }
   }
 
@@ -63,7 +67,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
   var isOutage: Bool {
     switch self {
     case .unreachable(_, let code): code != EACCES && code != EPERM
-    case .failed, .notVipd, .premature: false
+    case .failed, .notVipd, .premature, .notApplied: false
     case .timeout, .disconnected: true
     case .rejected(let status, _): status == HTTPStatusCode.serviceUnavailable
     }

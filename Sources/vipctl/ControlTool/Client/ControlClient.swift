@@ -41,10 +41,10 @@ struct ControlClient: Sendable {
     return Duration.wallClock - time < Self.maxAgeOfLastMove ? move : nil
   }
 
-  func reload(isDryRun: Bool = false) async throws(ClientFailure) -> ControlConfirmation {
+  func reload(_ request: ReloadRequest = ReloadRequest()) async throws(ClientFailure) -> ControlConfirmation {
     // Detects a frozen vipd within the normal timeout.
     _ = try await status()
-    return try await withLongTimeout.command(isDryRun ? "reload?dry_run=true" : "reload")
+    return try await withLongTimeout.command("reload" + request.query)
   }
 
   func drain(for duration: Duration?, force: Bool, wait: Bool) async throws(ClientFailure) -> ControlConfirmation {
@@ -142,6 +142,7 @@ struct ControlClient: Sendable {
       return .notVipd(endpoint, "HTTP status \(status)")
     }
     if let condition = failure.awaitedCondition { return .premature(failure.error, awaitedCondition: condition) }
+    if let plan = failure.plan { return .notApplied(failure.error, plan) }
     return .rejected(status: status, failure.error)
   }
 

@@ -4,25 +4,68 @@ import HostTools
 import Status
 import TextOutput
 
-/// vipctl reload: makes vipd read its cluster file again.
+/// vipctl reload: makes vipd try its cluster file, and apply it.
 struct ReloadCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "reload",
-    abstract: "Reload the cluster file.",
+    abstract: "Try this node's cluster file, and apply it.",
     discussion: """
-      Applies only what changed, after the first check of new or changed trackers. It prints their results, and \
-      exits with 0 even if one fails. Warnings about the file go to standard error. A file with errors is rejected, and the current \
-      configuration stays in effect.
+      vipd first runs each new or changed health check. It refuses the file, and keeps its configuration, if the file \
+      has errors, if a new address belongs to another host, or if a check fails that is new or has passed so far. A \
+      new check may fail on a drained node, and with `primary`. Exits with 1 if the file is refused. Warnings about \
+      the file go to standard error.
       """)
 
-  @Flag(help: "Apply nothing. Exit with 1 if the file or a key file has changed. A changed credential is not seen.")
-  var dryRun = false
+  @Flag(
+    help: """
+      Only try the file, and print what would change and move. Exit with 1 if the file or a key file has changed. A \
+      changed credential is not seen.
+      """)
+  var dryRun: Bool = false
+
+  @Flag(help: "Apply the file even if a check fails, or another host has an address.")
+  var force: Bool = false
+
+  @Flag(help: "Print the plan as JSON.")
+  var json: Bool = false
+
+  /// For `vipctl apply`: try the staged file.
+  @Flag(help: .private)
+  var staged: Bool = false
 
   @OptionGroup var daemon: DaemonOptions
 
   func run() async throws {
-    let confirmation = try await daemon.client.reload(isDryRun: dryRun)
+    let confirmation: ControlConfirmation
+    do {
+      confirmation = try await daemon.client.reload(ReloadRequest(isDryRun: dryRun, isForced: force, isStaged: staged))
+    } catch {
+      try show(error)
+      throw error
+    }
+    if json {
+      guard let plan = confirmation.plan else {
+        throw CommandFailure("the command has succeeded, but the running vipd is too old to have a plan (restart it)")
+      }
+      return Terminal.write(try JSON.document(plan))
+    }
     Terminal.write(printable(confirmation.message) + "\n")
-    for warning in confirmation.warnings ?? [] { Terminal.report(printable(warning)) }
+    if !dryRun { report(confirmation.warnings ?? []) }
+  }
+
+  /// Prints what belongs on standard output. The failure's message follows on standard error.
+  private func show(_ failure: ClientFailure) throws {
+    switch failure {
+    case .notApplied(_, let plan) where json: Terminal.write(try JSON.document(plan))
+    case .notApplied(_, let plan) where dryRun:
+      Terminal.write(plan.lines.map { printable($0) + "\n" }.joined())
+      report(plan.warnings)
+    case _ where json: Terminal.write(try JSON.document(ControlFailure(failure.description)))
+    default: break
+    }
+  }
+
+  private func report(_ warnings: [String]) {
+    for warning in warnings { Terminal.report(printable(warning)) }
   }
 }

@@ -1,0 +1,79 @@
+import NetworkTypes
+import Peers
+import RouterTypes
+import VRRP
+
+/// Predicts which addresses a new cluster file moves once all nodes have it, if the other nodes' checks keep their
+/// results.
+public struct MoveForecast {
+  private let node: Node
+  private let trackers: [String: TrackerResult]
+  private let now: Instant
+
+  /// - Parameter trackers: the results of the new file's trackers on this node.
+  public init(of node: Node, trackers: [String: TrackerResult], at now: Instant) {
+    self.node = node
+    self.trackers = trackers
+    self.now = now
+  }
+
+  /// One phrase for each virtual router that would lose its holder.
+  ///
+  /// - Parameters:
+  ///   - configurations: this node's virtual routers in the new file.
+  ///   - remaining: the names of all virtual routers in the new file.
+  public func moves(under configurations: [VirtualRouterConfiguration], remaining: [String]) -> [String] {
+    let old = node.configurations
+    let predecessors = configurations.map { $0.predecessor(in: old, new: configurations) }
+    let moved = zip(configurations, predecessors).compactMap { new, index -> String? in
+      guard let index, let router = node.routers[old[index].vrid] else { return nil }
+      return move(of: router, under: new)
+    }
+    let left = old.indices.filter { !predecessors.contains($0) }.map { old[$0] }
+    let handedOver = left.filter { remaining.contains($0.name) && node.routers[$0.vrid]?.isActive == true }
+    return moved + handedOver.map { "\($0.name) would move from \(node.conditions.name) to another node" }
+  }
+
+  private func move(of router: RouterController, under new: VirtualRouterConfiguration) -> String? {
+    guard let holder = router.holders(at: now).first, let family = new.families.first else { return nil }
+    let present = router.election.conditions.fitness
+    let own = ownFitness(under: new, now: present)
+    var candidates = [node.conditions.name: Candidate(address: family.primaryAddress, fitness: own)]
+    for peer in family.peers {
+      guard let member = router.members[peer.node], member.isAlive(at: now) else { continue }
+      candidates[peer.node] = Candidate(address: peer.address, fitness: fitness(of: member, as: peer, under: new))
+    }
+    let isPlainHolder = candidates[holder] == nil && family.peers.contains { $0.node == holder }
+    if isPlainHolder {
+      return own.priority > present.priority ? "\(new.name) may move from \(holder), whose state is unknown" : nil
+    }
+    let held = candidates.removeValue(forKey: holder)?.fitness ?? .absent
+    let next = successor(of: held, among: Array(candidates.values))
+    if let name = candidates.first(where: { $0.value == next })?.key {
+      return "\(new.name) would move from \(holder) to \(name)"
+    }
+    return held.participates ? nil : "\(new.name) would leave \(holder), and no node is ready to take it"
+  }
+
+  private func ownFitness(under new: VirtualRouterConfiguration, now present: Fitness) -> Fitness {
+    var health = EffectivePriority(
+      of: new, trackers: trackers.mapValues(\.isUp), dynamicWeights: trackers.compactMapValues(\.weight))
+    guard health.blocker == nil else { return .absent }
+    if present.isPinned || present.isLastResort { return present }
+    if present.isDemoted, let step = new.demotionStep { health.demote(by: step) }
+    return Fitness(health.priority, of: new.healthyPriority, failback: new.finalFailback)
+  }
+
+  private func fitness(of member: MemberState, as peer: Peer, under new: VirtualRouterConfiguration) -> Fitness {
+    let present = member.report.fitness
+    let ignoresPriority = present.isPinned || present.isLastResort || !present.participates
+    guard !ignoresPriority, let healthy = peer.healthyPriority else { return present }
+    let priority = Priority(clamping: Int(healthy.rawValue) - Int(present.penalty))
+    return Fitness(priority, of: healthy, failback: new.finalFailback)
+  }
+}
+
+extension VirtualRouterConfiguration {
+  /// What a node does after any delay of `preempt` has passed.
+  fileprivate var finalFailback: Fitness.Failback { self.preemption == .never ? .never : .atOnce }
+}

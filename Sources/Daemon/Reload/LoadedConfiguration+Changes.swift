@@ -1,0 +1,43 @@
+// Compares a cluster file with the one that is in effect.
+
+import Configuration
+import Failover
+import Peers
+
+extension LoadedConfiguration {
+  /// Whether both have the same text, and the same keys and passwords, which the text only refers to.
+  func isEquivalent(to other: LoadedConfiguration) -> Bool {
+    digest == other.digest && cluster == other.cluster && key.keys == other.key.keys
+  }
+
+  /// What differs for `node`, in phrases for the admin.
+  func changes(since old: LoadedConfiguration, on node: NodeName) -> [String] {
+    var changes = [routerChanges(since: old.cluster, on: node)]
+    changes += cluster.addressChanges(since: old.cluster)
+    let names = cluster.nodes.map(\.name)
+    let oldNames = old.cluster.nodes.map(\.name)
+    changes += oldNames.filter { !names.contains($0) }.map { "removed the node \($0)" }
+    changes += names.filter { !oldNames.contains($0) }.map { "added the node \($0)" }
+    return key.keys == old.key.keys ? changes : changes + [keyInUse]
+  }
+
+  private var keyInUse: String {
+    guard let keys = key.keys else { return "the cluster key is gone" }
+    let others = keys.alsoAccepted.map { key in ", and also accepts \(key.fingerprint)" }
+    return "this node now uses the cluster key \(keys.sealing.fingerprint)" + others.joined()
+  }
+
+  private func routerChanges(since oldCluster: ClusterConfiguration, on node: NodeName) -> String {
+    let withChangedJobs = cluster.virtualRouters.filter { new in
+      guard let old = oldCluster.virtualRouters.first(where: { $0.vrid == new.vrid }) else { return false }
+      return old.notify != new.notify || old.verify != new.verify
+    }
+    let editedTrackers = cluster.trackers.filter { new in
+      guard let old = oldCluster.tracker(named: new.name) else { return false }
+      return old != new
+    }
+    return cluster.virtualRouters(for: node).changes(
+      since: oldCluster.virtualRouters(for: node), changedJobs: withChangedJobs.map(\.vrid),
+      changedTrackers: editedTrackers.map(\.name.rawValue), haveAlertsChanged: cluster.alerts != oldCluster.alerts)
+  }
+}
