@@ -446,6 +446,9 @@ struct BootedHostsTests {
   private func restartHelper(on host: BootedHost) async throws {
     func checks() throws -> Int? { try host.status().trackers.first?.checks }
     let transitions = try host.status().virtualRouters.first?.transitions
+    // The helper must not need the file on disk.
+    try host.must("mv", "/etc/vipd/vipd.yaml", "/etc/vipd/moved.yaml")
+    defer { _ = try? host.must("mv", "/etc/vipd/moved.yaml", "/etc/vipd/vipd.yaml") }
     for unit in ["vipd-checks@*", #"system-vipd\x2dchecks.slice"#] {
       let helper = try host.must("pgrep", "-o", "-x", "vipd-checks").dropLast()
       try host.must("systemctl", "restart", unit)

@@ -184,7 +184,7 @@ extension BootedHostsTests {
   }
 
   private func expectReload(of rows: [ScriptRow], on host: BootedHost) throws {
-    let results = try host.must("vipctl", "reload").split(separator: "; tracker ")
+    let results = try host.must("vipctl", "reload", "--force").split(separator: "; tracker ")
     for row in rows {
       let result = try #require(results.first { $0.hasPrefix("\(row.name) ") })
       #expect(result.hasPrefix("\(row.name) \(row.passes ? "passes" : "now fails: ")"))

@@ -52,7 +52,7 @@ final class FakeDaemon: ControlSource {
 
   private func message(for command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
-    case .reload, .compareFiles: return try await reload().get()
+    case .reload: return try await reload().get()
     case .move(let node, let wanted): return ([node] + wanted).joined(separator: " ")
     case .drain(let request):
       state.withLock { $0.drains.append(request) }

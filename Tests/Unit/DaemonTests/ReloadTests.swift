@@ -110,12 +110,16 @@ import VRRP
     harness.rewriteFile(tracked.replacing("interval: 30s", with: "interval: 40s"))
     #expect(await harness.runningNode.reloadResult() == .success("tracker fine changed; tracker fine passes"))
     let edits = [
-      ("/missing", "now fails: "), ("/missing-too", "still fails: "), ("/missing-too, weight: 0", "now fails: "),
-      ("/etc/passwd", "passes"),
+      ("fine", "/missing", "now fails: "), ("fine", "/missing-too", "still fails: "),
+      ("renamed", "/missing-too", "still fails: "), ("renamed", "/missing-too, weight: 0", "now fails: "),
+      ("fine", "/etc/passwd", "passes"),
     ]
-    for (path, result) in edits {
-      harness.rewriteFile(Harness.clusterFile(keys: ["track: [fine]"], more: "trackers: {fine: {file: \(path)}}"))
-      #expect(try await harness.runningNode.reloadResult().get().contains("; tracker fine \(result)"))
+    for (name, path, result) in edits {
+      harness.rewriteFile(Harness.clusterFile(keys: ["track: [\(name)]"], more: "trackers: {\(name): {file: \(path)}}"))
+      let isWorse = result == "now fails: "
+      if isWorse { await #expect(throws: ControlFailure.self) { try await harness.runningNode.reloadResult().get() } }
+      let answer = try await harness.runningNode.execute(.reload(ReloadRequest(isForced: isWorse)))
+      #expect(answer.message.contains("; tracker \(name) \(result)"))
     }
     await harness.end()
   }
@@ -160,7 +164,7 @@ import VRRP
     try await eventually("removed on its thread") { harness.host.calls.contains(.removed(["10.0.0.9/24"])) }
     #expect(await harness.runningNode.status().health.isHealthy == false)
     harness.rewriteFile(file)
-    #expect(await harness.runningNode.reloadResult() == .success("ingress added"))
+    #expect(await harness.runningNode.reloadResult() == .success("ingress added; added the node n1"))
     try await eventually("Active again") { await harness.runningNode.status().virtualRouters.first?.state == .active }
     await harness.end()
   }
@@ -176,14 +180,16 @@ import VRRP
     ]
     for file in rejected {
       harness.rewriteFile(file)
-      let failure = await #expect(throws: ControlFailure.self) { try await harness.runningNode.execute(.reload) }
+      let failure = await #expect(throws: ControlFailure.self) {
+        try await harness.runningNode.execute(.reload(ReloadRequest()))
+      }
       #expect(failure?.error.contains("restart vipd as root") == true)
     }
     harness.rewriteFile(
       Harness.clusterFile(
         keys: ["track: [a]", "notify: {run: [/bin/true], root: true, nodes: [n2]}"],
         more: "trackers: {a: {script: [/bin/true], root: true, nodes: [n2]}}"))
-    _ = try await harness.runningNode.execute(.reload)
+    _ = try await harness.runningNode.execute(.reload(ReloadRequest()))
     #expect(await harness.runningNode.status().virtualRouters.first?.transitions == 2)
     await harness.end()
   }
@@ -260,7 +266,7 @@ import VRRP
 extension RunningNode {
   fileprivate func reloadResult() async -> Result<String, ControlFailure> {
     do {
-      return .success(try await execute(.reload).message)
+      return .success(try await execute(.reload(ReloadRequest())).message)
     } catch {
       return .failure(error)
     }

@@ -62,12 +62,14 @@ import Testing
     try await harness.becomesActive()
 
     Harness.write(String(repeating: "a", count: 32) + "\n", to: key)
-    _ = try await node.execute(.compareFiles)
+    _ = try await node.execute(.reload(ReloadRequest(isDryRun: true)))
     Harness.write(String(repeating: "b", count: 32), to: key)
-    let refusal = await #expect(throws: ControlFailure.self) { try await node.execute(.compareFiles) }
+    let refusal = await #expect(throws: ControlFailure.self) {
+      try await node.execute(.reload(ReloadRequest(isDryRun: true)))
+    }
     #expect(refusal?.error.contains("has not been reloaded") == true)
-    _ = try await node.execute(.reload)
-    _ = try await node.execute(.compareFiles)
+    _ = try await node.execute(.reload(ReloadRequest()))
+    _ = try await node.execute(.reload(ReloadRequest(isDryRun: true)))
     await harness.end()
   }
 
@@ -93,11 +95,13 @@ import Testing
     for path in [harness.file, clusterKey, signingKey] {
       rename(path, path + "-away")
       #expect(await problems().map(\.subject) == [path])
-      let refusal = await #expect(throws: ControlFailure.self) { try await node.execute(.compareFiles) }
+      let refusal = await #expect(throws: ControlFailure.self) {
+        try await node.execute(.reload(ReloadRequest(isDryRun: true)))
+      }
       #expect(refusal?.error.contains("restore the file") == true)
       rename(path + "-away", path)
       #expect(await problems() == [])
-      _ = try await node.execute(.compareFiles)
+      _ = try await node.execute(.reload(ReloadRequest(isDryRun: true)))
     }
 
     unlink(clusterKey)
@@ -106,7 +110,7 @@ import Testing
     unlink(clusterKey)
     harness.rewriteFile(Harness.clusterFile())
     #expect(await problems().map(\.kind) == [.unreadableFile], "an edit must not lead to a reload now")
-    _ = try await node.execute(.reload)
+    _ = try await node.execute(.reload(ReloadRequest()))
     #expect(await problems() == [], "vipd no longer uses the key")
     await harness.end()
   }

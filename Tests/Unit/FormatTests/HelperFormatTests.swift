@@ -44,6 +44,7 @@ struct HelperFormatTests {
       case .follow(let target): "\(target.from) to \(target.role), \(target.priority), \(target.lease?.inWords ?? "-")"
       case .alert(let digest, let message): "alert \(digest) \(message?.holders ?? "-")"
       case .mesh: "mesh"
+      case .keepFile(let digest): "keep file \(digest)"
       }
     }
     #expect(

@@ -267,7 +267,7 @@ private final class FakeSource: ControlSource {
 
   private func message(for command: ControlCommand) async throws(ControlFailure) -> String {
     switch command {
-    case .reload, .compareFiles:
+    case .reload:
       try? await Task.sleep(for: reloadTime.withLock { $0 })
       guard refusesReloads.withLock({ $0 }) else { return "nothing changed" }
       throw ControlFailure("vipd.yaml:3:5: unknown key\nvipd.yaml:7:1: no addresses")

@@ -1,0 +1,106 @@
+import ControlAPI
+import Glibc
+import Status
+import TestTraits
+import Testbed
+import Testing
+import TextOutput
+
+@testable import ClusterSupport
+
+/// A reload tries the file before it applies it.
+@Suite("The trial of a cluster file", .runsClusters, .printsDaemonLogs)
+struct ReloadTrialTests {
+  private static let working = ClusterFile(trackers: [
+    "app": "script: [/bin/test, '!', -e, /run/broken], interval: 200ms"
+  ])
+  private static let failing = ClusterFile(trackers: ["app": "script: [/bin/ls, /no-such-file], interval: 200ms"])
+
+  @Test("A check that begins to fail is refused, also by SIGHUP, and the old one survives a restart of its helper")
+  func refusal() async throws {
+    try await Cluster.with(Self.working, on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      let client = try await cluster.client(to: Cluster.address, answeredBy: "n1")
+      try cluster.write(Self.failing)
+      let reload = try cluster.vipctl("reload", on: "n1")
+      #expect(reload.status == .exited(1))
+      for text in ["tracker app now fails", "No such file", "root: true", "vipctl reload --force"] {
+        #expect(reload.output.contains(text), "\(reload.output)")
+      }
+      try cluster.daemon("n2").send(SIGHUP)
+      try await cluster.awaitStatus(on: "n1", saying: "n2: the last reload was rejected", "tracker app now fails")
+
+      try cluster["n1"].signal(SIGKILL, to: "vipd-checks")
+      try await cluster.awaitLog(of: "n1", saying: "vipd-checks: it has exited")
+      let checks = try cluster.tracker("app", on: "n1").checks
+      try await cluster.wait(until: "the old check runs again") {
+        let tracker = try cluster.tracker("app", on: "n1")
+        return tracker.checks != checks && tracker.checks ?? 0 > 5
+      }
+      cluster.expectUndisturbed(client)
+      try await cluster.expectMove { try cluster["n1"].perform("touch /run/broken") }
+
+      // The check of n1 fails already, so the new file makes nothing worse there.
+      #expect(try cluster.vipctl("reload", on: "n1").output.contains("tracker app still fails"))
+      #expect(try cluster.vipctl("reload", "--force", on: "n2").status.isSuccess)
+      #expect(try cluster.status("n2").configuration.rejected == nil)
+    }
+  }
+
+  @Test("A dry run changes nothing, and foresees the move that a reload then makes")
+  func plan() async throws {
+    try await Cluster.with(ClusterFile(more: ["preempt: true"]), on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "n2, ready")
+      #expect(try cluster.plan(on: "n1", exitCode: 0).verdict == .unchanged)
+
+      var file = ClusterFile(trackers: ["app": "script: [/bin/true]"], more: ["preempt: true"])
+      try cluster.write(file)
+      let harmless = try cluster.vipctl("reload", "--dry-run", on: "n2")
+      #expect(harmless.output.contains("ingress changed\ntracker app passes\nno address would move\n"))
+
+      try cluster.write(Self.failing)
+      let refused = try cluster.plan(on: "n1", exitCode: 1)
+      #expect(refused.verdict == .refused && refused.checks.map(\.passes) == [false])
+      #expect(refused.moves == ["ingress would move from n1 to n2"])
+
+      file = ClusterFile(more: ["preempt: false"])
+      file.priorities = [100, 200]
+      try cluster.write(file)
+      #expect(try cluster.plan(on: "n2", exitCode: 1).moves == [])
+
+      file.routers[0].more = ["preempt: true"]
+      try cluster.write(file)
+      for node in ["n1", "n2"] {
+        #expect(try cluster.plan(on: node, exitCode: 1).moves == ["ingress would move from n1 to n2"])
+        let status = try cluster.status(node)
+        #expect(status.configuration.rejected == nil && status.trackers.isEmpty)
+      }
+      try await cluster.expectMove { try await cluster.reloadAll(by: .command) }
+    }
+  }
+
+  @Test("A staged file is tried in place of the cluster file, but only if it has the same owner", .needsRoot)
+  func staged() async throws {
+    try await Cluster.with(Self.working, on: .lan(nodes: 1)) { cluster in
+      try await cluster.holder(is: "n1")
+      let text = cluster.fileText.replacing("/run/broken", with: "/run")
+      try cluster["n1"].write(text, toRun: "rehearsal/vipd.yaml.staged")
+      let result = try cluster.vipctl("reload", "--dry-run", "--staged", on: "n1")
+      #expect(result.output.contains("refused: tracker app now fails: exit status 1"), "\(result.output)")
+      #expect(try cluster.vipctl("reload", "--staged", on: "n1").output.contains("only a dry run"))
+
+      try cluster["n1"].perform("chown daemon /run/rehearsal/vipd.yaml.staged")
+      #expect(try cluster.vipctl("reload", "--dry-run", "--staged", on: "n1").output.contains("the same owner"))
+      #expect(try cluster.plan(on: "n1", exitCode: 0).verdict == .unchanged)
+    }
+  }
+}
+
+extension Cluster {
+  fileprivate func plan(on node: String, exitCode: Int32) throws -> ReloadPlan {
+    let result = try self[node].run("sh", ["-c", "\(Programs.beside("vipctl")) reload --dry-run --json 2>/dev/null"])
+    #expect(result.status == .exited(exitCode))
+    return try JSON.decode(ReloadPlan.self, from: result.output.utf8)
+  }
+}

@@ -1,0 +1,44 @@
+import Configuration
+import HealthChecks
+import Testing
+
+@testable import Daemon
+
+/// Which first results of a new file's health checks are a reason to refuse it.
+struct CheckTrialTests {
+  private static let cases: [(trial: CheckTrial, isRefused: Bool, text: String)] = [
+    (trial(isUp: true), false, "passes"),
+    (trial(isUp: true, wasUp: false), false, "passes"),
+    (trial(isUp: false), true, "now fails"),
+    (trial(isUp: nil), true, "now fails"),
+    (trial(isUp: false, wasUp: true), true, "now fails"),
+    (trial(isUp: false, wasUp: false), false, "still fails"),
+    (trial(isUp: false, wasUp: false, isStricterOnHolder: true), true, "now fails"),
+    (trial(isUp: false, isPrimary: true), false, "does not pass on this node"),
+    (trial(isUp: false, wasUp: true, isPrimary: true), true, "now fails"),
+    (trial(isUp: false, cause: .elsewhere), false, "does not pass on this node"),
+    (trial(isUp: false, cause: .noQuorum), true, "now fails"),
+    (trial(isUp: false, isDrained: true), false, "does not pass on this node"),
+    (trial(isUp: false, wasUp: true, isDrained: true), true, "now fails"),
+  ]
+
+  @Test("Only a failure that the file causes is a reason", arguments: cases.indices)
+  func verdict(row: Int) {
+    let (trial, isRefused, text) = Self.cases[row]
+    #expect(trial.makesThingsWorse == isRefused)
+    #expect(trial.result.text.hasPrefix("tracker app \(text)"))
+  }
+
+  private static func trial(
+    isUp: Bool?, wasUp: Bool? = nil, isPrimary: Bool = false, cause: TrackerReport.BenignCause? = nil,
+    isStricterOnHolder: Bool = false, isDrained: Bool = false
+  ) -> CheckTrial {
+    let file = Harness.clusterFile(keys: ["track: [app]"], more: "trackers: {app: {tcp: 80, primary: \(isPrimary)}}")
+    let check = ClusterFile.parse(text: file, fileName: "vipd.yaml").configuration!.trackers[0]
+    var report = TrackerReport(pending: check)
+    report.isUp = isUp
+    report.benignCause = cause
+    return CheckTrial(
+      check: check, report: report, wasUp: wasUp, isStricterOnHolder: isStricterOnHolder, isDrained: isDrained)
+  }
+}
