@@ -127,6 +127,7 @@ let package = Package(
       "Sources/Host/Hooks",
       ["HookScheduling", "HealthChecks", "HTTPClient", "Configuration", "Status", "RouterTypes", "VRRP"] + support),
     module("Sources/Host/LinuxNetwork", ["CLibnl", "CLinux"] + support),
+    module("Sources/Host/AddressProbing", ["LinuxNetwork", "Failover", "VRRP", "NetworkTypes"]),
 
     // MARK: The programs
     module(
@@ -134,7 +135,7 @@ let package = Package(
       [
         "Failover", "Connections", "Peers", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "ControlAPI",
         "Status", "HealthChecks", "LinuxNetwork", "Hooks", "HookScheduling", "Docker", "ConfigurationFiles", "CLibcap",
-        "CLinux", logging, systemPackage,
+        "AddressProbing", "CLinux", logging, systemPackage,
       ]
         + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
     program(
@@ -154,7 +155,8 @@ let package = Package(
       "Sources/vipctl/Doctor",
       [
         "Configuration", "Docker", "ProblemTypes", "RouterTypes", "VRRP", "Status", "HealthChecks", "LinuxNetwork",
-        "ConfigurationFiles", "Peers", "Failover", "Convert", "HTTPClient", "CLinux", subprocess, systemPackage,
+        "ConfigurationFiles", "Peers", "Failover", "Convert", "HTTPClient", "AddressProbing", "CLinux", subprocess,
+        systemPackage,
       ]
         + support),
 

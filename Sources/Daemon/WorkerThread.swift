@@ -16,7 +16,7 @@ final class WorkerThread: TaskExecutor {
   static let log = WorkerThread(named: "vipd-log")
   /// Writes the state and the history, whose disk may hang.
   static let writer = WorkerThread(named: "vipd-writer")
-  /// Reads the cluster file and the keys, which may be on another disk.
+  /// Reads the cluster file and the keys, which may be on another disk. Also probes for a file's new addresses.
   static let reader = WorkerThread(named: "vipd-reader")
   /// Runs the `ClusterMonitor`, formats the status, and reads the kernel's tables. All of that must work while a disk hangs.
   static let status = WorkerThread(named: "vipd-status")

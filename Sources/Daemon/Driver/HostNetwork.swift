@@ -1,9 +1,13 @@
 // The daemon's interface to the host's network. `LinuxNetwork` implements it; tests use a fake.
 
+import AddressProbing
+import Failover
 import LinuxNetwork
 import NetworkTypes
 
-extension LinuxHost: HostNetwork {}
+extension LinuxHost: HostNetwork {
+  func findConflicts(_ searches: [AddressSearch]) throws -> [AddressSearch.Conflict] { try searches.findConflicts() }
+}
 
 /// The host's network. The VRRP thread calls only functions that never block. Functions that change addresses, or that
 /// need the kernel's network lock, are called on the worker's thread.
@@ -86,4 +90,9 @@ protocol HostNetwork: AnyObject, Sendable {
   ) -> [GroupMembership: HostNetworkFailure]
   /// Whether the kernel calls itself a router in its own neighbor advertisements on this interface.
   func isIPv6Router(interface: String) -> Bool
+
+  // MARK: On the reader's thread
+
+  /// Asks the network whether other hosts have new virtual addresses. Blocks for up to a few seconds.
+  func findConflicts(_ searches: [AddressSearch]) throws -> [AddressSearch.Conflict]
 }

@@ -213,6 +213,9 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
   /// Number of address probes that the driver has sent. They are not in `calls`, because they change nothing.
   var probes: Int { state.withLock { $0.probes } }
 
+  /// No other host is on this network.
+  func findConflicts(_ searches: [AddressSearch]) -> [AddressSearch.Conflict] { [] }
+
   func sendFrame(_ frame: [UInt8], interfaceIndex: Int) {
     // An ordinary ARP request claims its source too, but asks for another address.
     let isRequest = frame[12...13] == [8, 6] && frame[28..<32] != frame[38..<42]

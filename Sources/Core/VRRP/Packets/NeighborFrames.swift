@@ -83,6 +83,16 @@ public struct AddressProbe: Sendable, Hashable {
     self.hardwareAddress = hardwareAddress
   }
 
+  /// A request for an address that may be free. For IPv4 it is anonymous, because proxy ARP answers ordinary requests
+  /// for an address that no host has.
+  public init?(forOwnerOf address: IPAddress, from sources: [InterfaceAddress], hardwareAddress: MACAddress) {
+    if address.family == .ipv4 {
+      self.init(anonymouslyFor: address, hardwareAddress: hardwareAddress)
+    } else {
+      self.init(for: address, from: sources, hardwareAddress: hardwareAddress)
+    }
+  }
+
   /// The whole frame.
   public var frame: [UInt8] {
     switch (source, address) {

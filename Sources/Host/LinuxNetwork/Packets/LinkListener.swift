@@ -1,12 +1,12 @@
-// Listens on one interface as tcpdump does, for `vipctl doctor`. It sees what this host sends, what its firewall drops,
-// and what is sent to groups that it has not joined.
+// Listens on one interface as tcpdump does, for `vipctl doctor` and for reloads. It sees what this host sends, what its
+// firewall drops, and what is sent to groups that it has not joined.
 
 import CLinux
 import Glibc
 import NetworkTypes
 
-/// A packet capture on one interface. The interface is promiscuous while this object exists. Frames of VLANs on the
-/// interface are left out: they belong to other networks.
+/// A packet capture on one interface. A capture of advertisements makes the interface promiscuous. Frames of VLANs on
+/// the interface are left out: they belong to other networks.
 public final class LinkListener {
   public enum Traffic: Sendable {
     /// IP protocol 112 of both families. Read it with ``nextDatagram()``.
@@ -29,6 +29,8 @@ public final class LinkListener {
       .ipv4, traffic == .advertisements ? SOCK_DGRAM : SOCK_RAW, etherType: EtherType.all,
       interfaceIndex: interfaceIndex, queueBytes: 1 << 20, subject: interface)
     try socket.attach(FilterProgram(traffic))
+    // Replies to probes are addressed to this host.
+    guard traffic == .advertisements else { return }
     var membership = packet_mreq()
     membership.mr_ifindex = CInt(interfaceIndex)
     membership.mr_type = UInt16(PACKET_MR_PROMISC)

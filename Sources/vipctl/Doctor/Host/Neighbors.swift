@@ -1,4 +1,6 @@
+import AddressProbing
 import Configuration
+import Failover
 import LinuxNetwork
 import NetworkTypes
 import ProblemTypes
@@ -13,12 +15,26 @@ struct Neighbors: Sendable {
   /// The VRIDs that were advertised on the network; nil if the doctor has not listened.
   let advertised: Set<UInt8>?
 
-  private static let timeout = Duration.milliseconds(500)
-  /// The number of times that a probe may be sent, since frames can be lost.
-  private static let rounds = 3
-
   func findings() -> [Problem] {
-    context.vrrpInterfaces.flatMap(findings(on:))
+    let findings = context.vrrpInterfaces.flatMap(findings(on:))
+    let reported = Set(findings.map(\.subject))
+    return findings + newAddressFindings().filter { !reported.contains($0.subject) }
+  }
+
+  /// The findings for the addresses that a reload would refuse: this node does not use them yet, and a host has them.
+  private func newAddressFindings() -> [Problem] {
+    let inUse = (context.status?.virtualRouters ?? []).flatMap(\.addresses).compactMap { InterfaceAddress($0.address) }
+    let searches = AddressSearch.all(
+      for: context.configuration.virtualRouters(for: context.node.name), except: Set(inUse.map(\.ip)),
+      on: context.interfaces.map(\.link.interface))
+    do throws(HostNetworkFailure) {
+      return try searches.findConflicts().map { addressInUseFinding($0.address, $0.host, on: $0.interface) }
+    } catch {
+      let why = "a host that has a new virtual address would go unnoticed"
+      return [
+        Problem(.notChecked, .note, "new addresses", seen: error.description, why: why, fix: ["sudo vipctl doctor"])
+      ]
+    }
   }
 
   private func findings(on interface: HostInterface) -> [Problem] {
@@ -27,14 +43,14 @@ struct Neighbors: Sendable {
     let peers = context.peers.flatMap { peer in peer.addresses.filter(isOnLink).map { (node: peer, address: $0) } }
     let peerAddresses = peers.map(\.address)
     let free = unclaimed.filter { isOnLink($0.ip) }
-    let targets = peerAddresses + free.map(\.ip)
-    guard let holders = probe(targets, mustReply: Set(peerAddresses), on: interface, hardware) else { return [] }
+    guard let holders = probe(peers: peerAddresses, free: free.map(\.ip), on: interface, hardware) else { return [] }
     var findings: [Problem] = []
     for peer in peers where holders[peer.address] == nil && !isVLANSuspected(toward: peer.node, on: interface) {
       findings.append(unreachablePeerFinding(peer.node, peer.address, interface))
     }
     for virtual in free {
-      if let holder = holders[virtual.ip] { findings.append(addressInUseFinding(virtual, holder, interface)) }
+      guard let holder = holders[virtual.ip]?.first else { continue }
+      findings.append(addressInUseFinding(virtual, holder, on: interface.name))
     }
     return findings
   }
@@ -68,50 +84,25 @@ struct Neighbors: Sendable {
       fix: ["ip -brief address"], on: peer.name.rawValue)
   }
 
-  private func addressInUseFinding(_ virtual: InterfaceAddress, _ holder: MACAddress, _ interface: HostInterface)
-    -> Problem
-  {
+  private func addressInUseFinding(_ virtual: InterfaceAddress, _ holder: MACAddress, on interface: String) -> Problem {
     Problem(
       .addressInUse, .error, virtual.description,
-      seen: "\(holder) answers for it on \(interface.name), but no router advertises it",
+      seen: "\(holder) answers for it on \(interface), but no router advertises it",
       why: "another host has the address: when a node also holds it, clients may reach either one",
       advice:
         "choose another virtual address, or remove it from that host: your DHCP server or your switch knows its MAC address",
       fix: ["ip neighbor show"])
   }
 
-  /// Probes the addresses, and repeats that while one in `mustReply` is silent.
-  ///
-  /// - Returns: the MAC address of each address that replied; nil if the interface cannot be opened.
-  private func probe(
-    _ addresses: [IPAddress], mustReply: Set<IPAddress>, on interface: HostInterface, _ hardware: MACAddress
-  ) -> [IPAddress: MACAddress]? {
-    guard let listener = try? LinkListener(for: .neighbors, on: interface.name) else { return nil }
-    let own = Set(context.interfaces.compactMap(\.hardwareAddress))
+  /// - Returns: The hosts that have answered for each address; nil if the interface cannot be opened.
+  private func probe(peers: [IPAddress], free: [IPAddress], on interface: HostInterface, _ hardware: MACAddress)
+    -> [IPAddress: Set<MACAddress>]?
+  {
     // Probes are not sent from a virtual address, because that would tell the neighbors that this host has it.
     let virtual = Set(context.virtualAddresses.map(\.ip)).subtracting(context.node.addresses)
     let sources = interface.addresses.filter { !virtual.contains($0.ip) }
-    var holders: [IPAddress: MACAddress] = [:]
-    let clock = ContinuousClock()
-    for round in 0..<Self.rounds {
-      let missing = addresses.filter { holders[$0] == nil }
-      let needsRound = round == 0 ? !missing.isEmpty : missing.contains(where: mustReply.contains)
-      guard needsRound else { break }
-      let probes = missing.compactMap { address in
-        // Proxy ARP answers ordinary requests for an address that no host has.
-        address.family == .ipv4 && !mustReply.contains(address)
-          ? AddressProbe(anonymouslyFor: address, hardwareAddress: hardware)
-          : AddressProbe(for: address, from: sources, hardwareAddress: hardware)
-      }
-      for probe in probes { listener.send(probe.frame) }
-      let end = clock.now + Self.timeout
-      while addresses.contains(where: { holders[$0] == nil }), LinkListener.wait(for: [listener], until: end) {
-        guard let frame = listener.nextFrame(), let claim = try? NeighborClaim.decode(frame),
-          !own.contains(claim.hardwareAddress), addresses.contains(claim.address)
-        else { continue }
-        holders[claim.address] = claim.hardwareAddress
-      }
-    }
-    return holders
+    let forPeers = peers.compactMap { AddressProbe(for: $0, from: sources, hardwareAddress: hardware) }
+    let forOwners = free.compactMap { AddressProbe(forOwnerOf: $0, from: sources, hardwareAddress: hardware) }
+    return try? LinkListener.replies(to: forPeers + forOwners, on: interface.name, mustReply: Set(peers))
   }
 }

@@ -1,0 +1,80 @@
+import NetworkTypes
+import RouterTypes
+import VRRP
+
+/// Decides whether an unknown host has one of a virtual router's new addresses on one interface, as after a typo.
+///
+/// A host that answers for such an address does not count if it is a peer, with vipd or keepalived, or if it also
+/// answers for an address that no host has.
+public struct AddressSearch: Sendable {
+  /// A new virtual address that an unknown host has.
+  public struct Conflict: Sendable, Hashable {
+    public let virtualRouter: String
+    public let address: InterfaceAddress
+    public let host: MACAddress
+    public let interface: String
+  }
+
+  public let router: VirtualRouterConfiguration
+  public let placement: Placement
+  public let interface: NetworkInterface
+  private let addresses: [InterfaceAddress]
+
+  /// Returns the searches for all addresses that are neither `known` nor on this host.
+  public static func all(
+    for routers: [VirtualRouterConfiguration], except known: Set<IPAddress>, on interfaces: [NetworkInterface]
+  ) -> [AddressSearch] {
+    let old = known.union(interfaces.flatMap(\.addresses).map(\.ip))
+    func isNew(_ address: VirtualAddress) -> Bool { !address.ip.isLinkLocal && !old.contains(address.ip) }
+    guard routers.flatMap(\.addresses).contains(where: isNew) else { return [] }
+    return HostInterfaces.place(routers, on: interfaces).flatMap { router, placement -> [AddressSearch] in
+      guard let placement else { return [] }
+      let byInterface = Dictionary(grouping: router.addresses.filter(isNew)) { placement.addressInterfaces[$0] }
+      return byInterface.compactMap { interface, new in
+        interface.map {
+          AddressSearch(router: router, placement: placement, interface: $0, addresses: new.map(\.address))
+        }
+      }
+    }
+  }
+
+  private var peers: [IPAddress] { router.families.flatMap(\.peers).map(\.address) }
+
+  /// An address in each network that no host has. Only a proxy answers for it.
+  private var unusedAddresses: [IPAddress] {
+    addresses.compactMap { address in
+      if case .v6(let ip) = address.ip { return .v6(IPv6Address(rawValue: ip.rawValue ^ 0x5a5a_5a5a_0000)) }
+      let subnet = interface.hostAddress(covering: address.ip) ?? address
+      // In a /31 or /32, the network's own address can be a host's.
+      return subnet.prefixLength < 31 ? subnet.network : nil
+    }
+  }
+
+  /// The probes to send on ``interface``; none if it is not Ethernet.
+  public var probes: [AddressProbe] {
+    guard let own = interface.hardwareAddress else { return [] }
+    let sources = interface.addresses.filter(\.isUsable).map(\.address)
+    let forOwners = Set(addresses.map(\.ip) + unusedAddresses).compactMap { address in
+      AddressProbe(forOwnerOf: address, from: sources, hardwareAddress: own)
+    }
+    return forOwners + peers.compactMap { AddressProbe(for: $0, from: sources, hardwareAddress: own) }
+  }
+
+  /// - Parameters:
+  ///   - replies: the other hosts that have answered the ``probes``, for each address.
+  ///   - advertisements: those heard on VRRP's interfaces. On another network, a peer may not answer for its own
+  ///     address, and then only its advertisements show that it holds the new one.
+  public func conflicts(replies: [IPAddress: Set<MACAddress>], advertisements: [Advertisement] = []) -> [Conflict] {
+    let peersAndProxies = Set((peers + unusedAddresses).flatMap { replies[$0] ?? [] })
+    let advertised = Set(advertisements.filter { $0.vrid == router.advertisedVRID }.flatMap(\.addresses))
+    return addresses.filter { !advertised.contains($0.ip) }.compactMap { address in
+      let host = replies[address.ip]?.first { !peersAndProxies.contains($0) && !isVirtualMAC($0) }
+      return host.map { Conflict(virtualRouter: router.name, address: address, host: $0, interface: interface.name) }
+    }
+  }
+
+  /// Whether this is the virtual router's own MAC address, as with keepalived's `use_vmac`. RFC 9568 §7.3
+  private func isVirtualMAC(_ host: MACAddress) -> Bool {
+    host.bytes.starts(with: [0, 0, 0x5e, 0]) && host.bytes.last == router.advertisedVRID.rawValue
+  }
+}
