@@ -21,6 +21,8 @@ final class NodeContext {
   private(set) var configuredAt = Instant.now()
   /// Whether vipd has begun to end. It then takes no more commands, files, or results of checks.
   private(set) var isStopping = false
+  /// Whether vipd prepares to exit for a restart. It then takes no more commands or files, but its checks still count.
+  private(set) var isRestarting = false
   private(set) var helpers: [HelperKind: HelperLink] = [:]
   private let connect: HelperLink.Connect
 
@@ -53,8 +55,12 @@ final class NodeContext {
     isStopping = true
   }
 
+  func beginRestarting() {
+    isRestarting = true
+  }
+
   func requireRunning() throws(ControlFailure) {
-    guard !isStopping else { throw ControlFailure("vipd is stopping") }
+    guard !isStopping, !isRestarting else { throw ControlFailure("vipd is stopping") }
   }
 
   /// The link to a helper. Its process starts with its first job.

@@ -23,6 +23,8 @@ actor RunningNode {
     var source: ClusterSource
     var configuration: LoadedConfiguration
     var node: NodeName
+    /// Whether the command line names the node. Otherwise vipd has found it by this host's addresses.
+    var isNodeFixed: Bool = false
     var version: String
     var logger: Logger
     var connect: HelperLink.Connect
@@ -148,7 +150,7 @@ actor RunningNode {
     trackers.stopAll()
     driver.batch {
       driver.submit(.stop)
-      hooks.stopFaulted()
+      hooks.stopFaulted(among: driver.node.configurations)
     }
   }
 
@@ -165,16 +167,28 @@ actor RunningNode {
   /// Ends without a release, as in a crash, but with whole leases and with the connections kept. No other node takes
   /// over before the leases end, so a vipd that starts by then continues as the holder.
   ///
-  /// If that is not safe, this stops in order instead.
+  /// What the file on disk drops is given up first, as in a reload. If the rest cannot stay, this stops in order.
   func endForRestart() async {
-    if let obstacle = await obstacleToRestart() {
+    guard !context.isRestarting else { return }
+    context.beginRestarting()
+    guard let next = try? await setup.source.load().cluster else {
+      stop(because: "a restart with an invalid cluster file")
+      return
+    }
+    let hostAddresses = Set(driver.node.host.interfaces.flatMap(\.addresses).map(\.ip))
+    let nextNode = setup.isNodeFixed ? nil : try? next.node(holding: hostAddresses)
+    let nextName = nextNode?.name ?? context.name
+    let plan = RestartPlan(from: context.cluster, as: context.name, to: next, as: nextName)
+    if let obstacle = obstacle(to: plan, with: next, as: nextName) {
       stop(because: obstacle)
       return
     }
+    await carryOut(plan)
+    if let obstacle = obstacleToRestart() { stop(because: obstacle) }
     guard !context.isStopping else { return }
     reporter.logger.notice("exiting for a restart; the addresses stay until their lease expires")
     driver.renewLeasesForRestart()
-    hooks.saveRolesForRestart()
+    hooks.saveRolesForRestart(except: plan.withNewHooks)
     saveReachedTargets()
     context.beginStopping()
     trackers.stopAll()
@@ -183,16 +197,39 @@ actor RunningNode {
     driver.end()
   }
 
-  /// Why the addresses cannot stay for the next vipd, as words that follow "stopping: " in the log; nil if they can.
-  private func obstacleToRestart() async -> String? {
+  /// Why no address can stay with the `next` file, as words that follow "stopping: " in the log; nil if some can.
+  private func obstacle(to plan: RestartPlan, with next: ClusterConfiguration, as name: NodeName) -> String? {
+    if plan.kept.isEmpty, !plan.dropped.isEmpty {
+      return "a restart with a cluster file that continues none of this node's virtual routers"
+    }
+    let routers = next.virtualRouters(for: name)
+    if routers != context.ownRouters, let reason = driver.checks.rejection(of: routers) {
+      return "a restart with a cluster file that a reload would reject: \(reason)"
+    }
+    // The helpers look for the next vipd at the present socket. They would run the stop hooks on a holder.
+    let hasOtherSocket = next.control.socket != setup.configuration.cluster.control.socket
+    return hasOtherSocket && !hooks.jobs.isEmpty ? "a restart with another control socket" : nil
+  }
+
+  /// Changes the addresses and routes, and waits for the dropped virtual routers' handovers and hooks.
+  private func carryOut(_ plan: RestartPlan) async {
+    guard !context.isStopping, plan.kept != context.ownRouters else { return }
+    var remaining = context.cluster
+    remaining.virtualRouters.removeAll { plan.dropped.contains($0.name.rawValue) }
+    context.use(remaining)
+    driver.batch {
+      hooks.stopFaulted(among: driver.node.configurations.filter { plan.dropped.contains($0.name) })
+      driver.submit(.reconfigure(plan.kept, trackers: trackers.results))
+    }
+    var isGivingUp: Bool { driver.node.routers.contains(where: \.isRemoved) || hooks.isAnyStopRunning }
+    while isGivingUp, !context.isStopping { await driver.nextEvent(before: .now() + .seconds(1)) }
+  }
+
+  /// Why the addresses cannot stay for the next vipd now, in the same form; nil if they can.
+  private func obstacleToRestart() -> String? {
     if driver.node.routers.contains(where: { $0.isActive && $0.configuration.lease == nil }) {
       return "a restart, and addresses without a lease cannot wait for it"
     }
-    // The next vipd knows only its own file, so it would not run the present hooks or remove the present routes.
-    // And the helpers look for the next vipd at the present socket.
-    let next = try? await setup.source.load()
-    let hasSameSocket = next?.cluster.control.socket == setup.configuration.cluster.control.socket
-    guard next?.digest == reloader.digest, hasSameSocket else { return "a restart with a different cluster file" }
     // During a handover, the addresses would stay here although the successor has installed them.
     let isHandingOver = driver.node.routers.contains { $0.election.phase.handover != nil }
     return isHandingOver ? "a restart during a handover" : nil

@@ -43,7 +43,7 @@ public struct Problem: Codable, Sendable, Hashable, CustomStringConvertible {
   /// The subject of a ``Kind/firewall`` that refuses the UDP datagrams between the nodes as well as VRRP.
   public static let allPackets = "VRRP and UDP"
 
-  /// The condition in the advice for a restart that moves the addresses, as one with a changed cluster file does.
+  /// The condition in the advice for a restart that may move the addresses.
   public static let restartCondition = "if the node is the holder, first check that its successor is ready"
   /// A command that prints the next ten advertisements.
   public static let showAdvertisements: String = "tcpdump -n -v -c 10 -i any proto 112"

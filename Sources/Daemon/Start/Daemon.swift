@@ -120,8 +120,8 @@ public final class Daemon: Sendable {
     let loop = try EpollLoop()
     let runningNode = try RunningNode(
       RunningNode.Setup(
-        source: source, configuration: loaded, node: node, version: vipdVersion, logger: logger, connect: connect,
-        allowsRoot: allowsRoot, controlSocket: control.path, storage: stateFile,
+        source: source, configuration: loaded, node: node, isNodeFixed: named != nil, version: vipdVersion,
+        logger: logger, connect: connect, allowsRoot: allowsRoot, controlSocket: control.path, storage: stateFile,
         history: history,
         connections: try ConnectionWorker(
           cluster: "\(loaded.cluster.name)", lists: host.connectionSockets, logger: logger),

@@ -38,6 +38,7 @@ final class HookSupervisor {
   }
 
   var isAnyRunning: Bool { jobs.values.contains(where: \.progress.isRunning) }
+  var isAnyStopRunning: Bool { jobs.values.contains { $0.target.role == .stop && $0.progress.isRunning } }
 
   private var routers: Routers { context.driver.node.routers }
 
@@ -62,8 +63,8 @@ final class HookSupervisor {
   }
 
   /// Runs the stop hooks of the virtual routers that do not participate, and so have no transition when vipd stops.
-  func stopFaulted() {
-    for router in context.driver.node.configurations where jobs[router.name]?.target.role == .fault {
+  func stopFaulted(among routers: [VirtualRouterConfiguration]) {
+    for router in routers where jobs[router.name]?.target.role == .fault {
       assignRole(in: router, from: .initialize, to: .initialize, reason: "vipd is stopping")
     }
   }
@@ -89,9 +90,12 @@ final class HookSupervisor {
 
   /// Saves the roles whose hooks have finished. A restart changes no role, so the next vipd must not run the scripts
   /// again.
-  func saveRolesForRestart() {
+  ///
+  /// - Parameter withNewHooks: the names of the virtual routers whose scripts the next vipd must run nevertheless.
+  func saveRolesForRestart(except withNewHooks: Set<String>) {
     guard !jobs.isEmpty else { return }
-    let roles = jobs.filter { !$0.value.progress.isRunning }.mapValues(\.target.role)
+    let roles = jobs.filter { name, job in !job.progress.isRunning && !withNewHooks.contains(name) }.mapValues(
+      \.target.role)
     context.store.update { $0.hookRoles = SavedHookRoles(time: .now(), roles: roles) }
   }
 
@@ -172,7 +176,7 @@ final class HookSupervisor {
       applyConfiguration(because: "this node has not participated since vipd started")
     }
     for helper in context.helpers.values { helper.sendHeartbeat() }
-    if context.isStopping {
+    if context.isStopping || context.isRestarting {
       failUnsentJobs()
       // Asks systemd for 5 more seconds to stop. That cannot go on forever, because each hook has its own time limit.
       ServiceManager.notify("EXTEND_TIMEOUT_USEC=5000000")

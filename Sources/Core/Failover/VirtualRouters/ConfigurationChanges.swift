@@ -8,7 +8,7 @@ import VRRP
 extension VirtualRouterConfiguration {
   /// The index of the old virtual router whose state this one inherits at a reload; nil if it is new. They are matched
   /// by VRID or, if the VRID has changed, by name.
-  func predecessor(in old: [VirtualRouterConfiguration], new: [VirtualRouterConfiguration]) -> Int? {
+  public func predecessor(in old: [VirtualRouterConfiguration], new: [VirtualRouterConfiguration]) -> Int? {
     if let index = old.firstIndex(where: { $0.vrid == vrid }) { return index }
     return old.firstIndex { candidate in
       let isVRIDStillUsed = new.contains { $0.vrid == candidate.vrid }
