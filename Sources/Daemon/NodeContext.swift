@@ -44,9 +44,13 @@ final class NodeContext {
   var ownRouters: [VirtualRouterConfiguration] { cluster.virtualRouters(for: name) }
 
   func use(_ file: LoadedConfiguration) {
-    cluster = file.cluster
     digest = file.digest
     for helper in helpers.values { helper.keepFile(digest) }
+    use(file.cluster)
+  }
+
+  func use(_ cluster: ClusterConfiguration) {
+    self.cluster = cluster
     configuredAt = .now()
     driver.isSigning = cluster.signing != nil
   }

@@ -139,6 +139,7 @@ final class Reloader {
     let file = loaded.cluster
     try requireHelpers(for: file)
     try validateAndWidenFilter(file)
+    let takenAddresses = await AddressInUse(new: file, context).refusals()
     await trackers.checkCandidates(of: file)
     try context.requireRunning()
     // Again, because the host may have changed in the meantime.
@@ -150,7 +151,7 @@ final class Reloader {
     plan.changes = loaded.changes(since: accepted, on: context.name)
     plan.changes += [absence(in: file)?.sentence, pendingRestart(for: file)?.text].compactMap(\.self)
     plan.checks = checks.map(\.result)
-    plan.refusals = checks.filter(\.makesThingsWorse).map(\.result.text)
+    plan.refusals = takenAddresses + checks.filter(\.makesThingsWorse).map(\.result.text)
     plan.needsRestart = pendingRestart(for: file) != nil
     plan.warnings = loaded.labeledWarnings
     if loaded.isEquivalent(to: accepted) {
