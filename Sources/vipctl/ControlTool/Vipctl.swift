@@ -35,7 +35,7 @@ struct Vipctl: AsyncParsableCommand {
         name: "Daemon",
         subcommands: [
           StatusCommand.self, HistoryCommand.self, WatchCommand.self, ProbeCommand.self,
-          MoveCommand.self, DrainCommand.self, ResumeCommand.self, ReloadCommand.self,
+          MoveCommand.self, DrainCommand.self, ResumeCommand.self, WaitCommand.self, ReloadCommand.self,
         ]),
       CommandGroup(name: "Network and host", subcommands: [DoctorCommand.self, KeygenCommand.self]),
       // These do not need a running vipd.

@@ -54,6 +54,25 @@ import TextOutput
     #expect(down.output.hasPrefix("VIPD CRITICAL - cannot reach vipd at /nonexistent/vipd.sock: no such file"))
   }
 
+  @Test("wait keeps asking for a vipd that is not running, and says so once")
+  func waitsForDaemon() async throws {
+    let run = try await vipctl("wait", "--timeout", "3s", "--control", "/nonexistent/vipd.sock")
+    #expect(run.code == 1)
+    #expect(run.errors.hasPrefix("vipctl: not ready after 3 s: cannot reach vipd"))
+    #expect(run.output.ranges(of: "waiting: cannot reach vipd").count <= 1)
+    #expect(try await vipctl("wait", "--timeout", "0").code == 64)
+  }
+
+  @Test("wait has one line for each reason, however many addresses share it")
+  func waitLines() {
+    let many: [(String?, WaitReason)] = (1...9).map { ("10.0.0.\($0)", .failback(to: "n1")) }
+    #expect(
+      WaitCommand.lines(for: [(nil, .noReport(from: "n3")), ("10.0.1.1", .unverified)] + many) == [
+        "n3 has not reported its health yet", "10.0.1.1: no other node has verified it yet",
+        "9 virtual routers: a failback to n1 is pending",
+      ])
+  }
+
   @Test func drainsAndResumes() async throws {
     try await withDaemon { daemon in
       let at = ["--timeout", "30s", "--control", daemon.path]

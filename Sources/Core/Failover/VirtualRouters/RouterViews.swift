@@ -122,14 +122,44 @@ extension RouterController {
   /// computes the order itself.
   public func succession(at now: Instant) -> Succession {
     if isActive { return election.publishedSuccession(at: now) }
-    let holders = members.states.filter { $0.isActive && $0.isAlive(at: now) }
-    if let holder = holders.max(by: { $0.time < $1.time }) { return holder.report.succession }
+    if let holder = holdingMember(at: now) { return holder.report.succession }
+    return Succession(of: holderFitness(at: now), among: standbys(at: now))
+  }
 
-    var theirs = Fitness.absent
-    if let holder = election.holder, case .contending(let priority) = holder.priority {
-      theirs = Fitness(priority, of: configuration.peer(at: holder.address)?.healthyPriority ?? priority)
+  private func holdingMember(at now: Instant) -> MemberState? {
+    members.states.filter { $0.isActive && $0.isAlive(at: now) }.max { $0.time < $1.time }
+  }
+
+  private func holderFitness(at now: Instant) -> Fitness {
+    if isActive { return participation.fitness }
+    if let holder = holdingMember(at: now) { return holder.report.fitness }
+    guard let holder = election.holder, case .contending(let priority) = holder.priority else { return .absent }
+    return Fitness(priority, of: configuration.peer(at: holder.address)?.healthyPriority ?? priority)
+  }
+
+  private func standbys(at now: Instant) -> [Candidate] {
+    election.conditions.candidates(at: now) + (isActive ? [] : [ownCandidate])
+  }
+
+  /// The name of the healthy standby that takes the addresses from the holder now, or after its failback delay.
+  ///
+  /// This compares the fitness itself, because the holder's published obstacles lag behind a `vipctl resume`.
+  public func pendingFailback(at now: Instant) -> String? {
+    let holder = holderFitness(at: now)
+    guard holder.participates else { return nil }
+    let published = succession(at: now)
+    let willing = standbys(at: now).filter { standby in
+      let isDue = [nil, .delay].contains(standby.fitness.obstacle(toReplacing: holder))
+      let isRefused = [.oneWayLink, .otherFile].contains(published[standby.address])
+      return standby.fitness.isHealthy && isDue && !isRefused
     }
-    return Succession(of: theirs, among: election.conditions.candidates(at: now) + [ownCandidate])
+    return successor(of: .absent, among: willing).map { name(of: $0.address) }
+  }
+
+  /// Whether the successor is in its failback delay or its probation, whatever its priority is.
+  public func isSuccessorOnProbation(at now: Instant) -> Bool {
+    let next = succession(at: now).next
+    return standbys(at: now).contains { AddressDigest($0.address) == next && $0.fitness.failback == .later }
   }
 
   /// The name of the node that takes over next; nil if there is none, or if it does not run vipd.

@@ -22,6 +22,7 @@ struct AddressLocation {
   let isSuccessorClosed: Bool
   let areHooksUnfinished: Bool
   let risks: HandoverRisks
+  let outlook: AddressSummary.Outlook?
 
   /// Creates a problem whose text begins with the address.
   func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
@@ -73,7 +74,7 @@ struct AddressLocator {
       outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false,
       closedStandbys: closedStandbys.filter(confirmedClosedPorts.contains).map(\.node),
       isSuccessorClosed: closedStandbys.contains { $0.node == successor.node },
-      areHooksUnfinished: election.areHooksUnfinished, risks: risks)
+      areHooksUnfinished: election.areHooksUnfinished, risks: risks, outlook: election.outlook)
   }
 
   /// The addresses without prefix lengths. Link-local ones are shown only if there are no others.

@@ -149,6 +149,22 @@ public struct AddressSummary: Sendable, Hashable {
     }
   }
 
+  /// What the election knows about the next move, besides the successor.
+  public struct Outlook: Codable, Sendable, Hashable {
+    /// The other nodes of the virtual router.
+    public var peers: [String]
+    /// The node that takes the addresses back now, or after its failback delay; nil if no failback is pending.
+    public var failback: String?
+    /// Whether the successor has not been healthy for its failback delay yet, or its switch port may still block.
+    public var isSuccessorOnProbation: Bool
+
+    enum CodingKeys: String, CodingKey {
+      case peers
+      case failback = "failback_to"
+      case isSuccessorOnProbation = "next_on_probation"
+    }
+  }
+
   public var virtualRouter: String
   /// The virtual addresses, without prefix lengths, and without link-local addresses if there are others.
   public var addresses: [String]
@@ -169,6 +185,8 @@ public struct AddressSummary: Sendable, Hashable {
   public var areHooksUnfinished: Bool = false
   /// Whether the successor's port is closed now. Only the headline needs this, so the JSON lacks it.
   var isSuccessorClosed = false
+  /// Nil in the status of version 0.11.
+  public var outlook: Outlook?
 
   /// The successor's name; nil if no particular node is known to be next.
   public var next: String? { successor.node }
@@ -211,16 +229,7 @@ public struct AddressSummary: Sendable, Hashable {
   }
 
   /// A sentence about the successor: `web2 is next, and ready`.
-  public var successorSentence: String {
-    switch successor {
-    case .ready(let node): "\(node) is next, and ready"
-    case .notReady(let node, let reason): "\(node) is next, but not ready: \(reason ?? "it is unhealthy")"
-    case .nextPrimary: "it follows the primary"
-    case .nobody(let reason): "no other node can take over: \(reason)"
-    case .unknown: "it is unknown which node is next"
-    case .noHolder: "no other node can take over: none participates"
-    }
-  }
+  public var successorSentence: String { successor.sentence }
 
   /// The successor as a table cell: `web2, ready`.
   public var nextInWords: String {
@@ -245,7 +254,8 @@ extension AddressSummary {
       virtualRouter: location.virtualRouter, addresses: location.addresses, holders: location.holders, since: tenure,
       successor: location.successor, state: state, checks: location.checks,
       outsideView: location.outsideView, isPinned: location.isPinned, movesLastHour: movesLastHour,
-      areHooksUnfinished: location.areHooksUnfinished, isSuccessorClosed: location.isSuccessorClosed)
+      areHooksUnfinished: location.areHooksUnfinished, isSuccessorClosed: location.isSuccessorClosed,
+      outlook: location.outlook)
   }
 }
 
@@ -261,6 +271,23 @@ public enum SuccessorStatus: Sendable, Hashable {
   case unknown(reason: String?)
   /// No holder is known, so there is no successor either.
   case noHolder
+
+  var sentence: String {
+    switch self {
+    case .ready(let node): "\(node) is next, and ready"
+    case .notReady(let node, let reason): "\(node) is next, but not ready: \(reason ?? "it is unhealthy")"
+    case .nextPrimary: "it follows the primary"
+    case .nobody(let reason): "no other node can take over: \(reason)"
+    case .unknown: "it is unknown which node is next"
+    case .noHolder: "no other node can take over: none participates"
+    }
+  }
+
+  /// Like ``sentence``, but also says why the successor is unknown.
+  var sentenceWithCause: String {
+    guard case .unknown(let reason?) = self else { return sentence }
+    return "\(sentence): \(reason)"
+  }
 
   var node: String? {
     switch self {

@@ -17,9 +17,10 @@ extension AddressSummary: Codable {
     var isPinned: Bool
     var movesLastHour: Int
     @OmittedIfFalse var areHooksUnfinished: Bool = false
+    var outlook: Outlook?
 
     enum CodingKeys: String, CodingKey {
-      case addresses, holders, next, reason, state, checks
+      case addresses, holders, next, reason, state, checks, outlook
       case outsideView = "outside_view"
       case isNextUnknown = "next_unknown"
       case isPinned = "pinned"
@@ -46,7 +47,7 @@ extension AddressSummary: Codable {
       virtualRouter: fields.virtualRouter, addresses: fields.addresses, holders: fields.holders, since: fields.since,
       successor: fields.successor, state: fields.state, checks: fields.checks,
       outsideView: fields.outsideView, isPinned: fields.isPinned, movesLastHour: fields.movesLastHour,
-      areHooksUnfinished: fields.areHooksUnfinished)
+      areHooksUnfinished: fields.areHooksUnfinished, outlook: fields.outlook)
   }
 
   /// - Throws: Only the encoder's own errors.
@@ -55,7 +56,7 @@ extension AddressSummary: Codable {
       virtualRouter: virtualRouter, addresses: addresses, holders: holders, since: since, next: successor.node,
       isReady: successor.isReady, reason: successor.reason, isNextUnknown: successor.isUnknown,
       state: state, checks: checks, outsideView: outsideView, isPinned: isPinned,
-      movesLastHour: movesLastHour, areHooksUnfinished: areHooksUnfinished)
+      movesLastHour: movesLastHour, areHooksUnfinished: areHooksUnfinished, outlook: outlook)
     try fields.encode(to: encoder)
   }
 }

@@ -36,6 +36,9 @@ extension StatusSnapshot {
       since: now - router.roleHistory.since,
       holders: router.holders(at: now),
       successor: router.nextHolder(at: now),
+      outlook: AddressSummary.Outlook(
+        peers: configuration.families.flatMap(\.peers).map(\.node).uniqued, failback: router.pendingFailback(at: now),
+        isSuccessorOnProbation: router.isSuccessorOnProbation(at: now)),
       memberRoles: memberRoles(in: router),
       isCutOff: router.role == .initialize && router.blocker?.isCutOff == true,
       isMovePending: router.isMovePending,

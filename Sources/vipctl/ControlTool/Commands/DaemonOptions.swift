@@ -7,13 +7,34 @@ import NetworkTypes
 
 /// The options for connecting to vipd.
 struct DaemonOptions: ParsableArguments {
+  static let standardTimeout: Duration = .seconds(2)
+
+  @OptionGroup var address: DaemonAddress
+
+  @Option(
+    help: ArgumentHelp(
+      "Wait this long for vipd, except for a reload, drain, or move. \(TimeSpan.examples)", valueName: "time"))
+  var timeout = TimeSpan(standardTimeout)
+
+  mutating func validate() throws { try timeout.require(atLeast: .milliseconds(1), for: "--timeout") }
+
+  var url: ServiceEndpoint? { address.url }
+  var client: ControlClient { ControlClient(endpoint: address.endpoint, timeout: timeout.duration) }
+
+  func client(socketOfFile: @autoclosure () -> String?) -> ControlClient {
+    ControlClient(endpoint: address.endpoint(socketOfFile: socketOfFile()), timeout: timeout.duration)
+  }
+}
+
+/// The options that say where vipd listens.
+struct DaemonAddress: ParsableArguments {
   static let standardSocket = "/run/vipd/vipd.sock"
 
   @Option(
     help: ArgumentHelp(
       "The path of vipd's control socket.",
       discussion: "Default: the environment variable VIPD_SOCKET, control.socket in \(ClusterFile.standardPath), or "
-        + "\(DaemonOptions.standardSocket).",
+        + "\(DaemonAddress.standardSocket).",
       valueName: "path"))
   var control: String?
 
@@ -23,25 +44,17 @@ struct DaemonOptions: ParsableArguments {
       discussion: "This is the address in the cluster file's control.listen.", valueName: "url"))
   var url: ServiceEndpoint?
 
-  @Option(
-    help: ArgumentHelp(
-      "Wait this long for vipd, except for a reload, drain, or move. \(TimeSpan.examples)", valueName: "time"))
-  var timeout = TimeSpan(.seconds(2))
-
   mutating func validate() throws {
     guard control == nil || url == nil else { throw ValidationError("specify either --control or --url, not both") }
-    try timeout.require(atLeast: .milliseconds(1), for: "--timeout")
   }
 
-  var client: ControlClient {
-    client(socketOfFile: try? ClusterFile.load(path: ClusterFile.standardPath).controlSocket)
+  var endpoint: ServiceEndpoint {
+    endpoint(socketOfFile: try? ClusterFile.load(path: ClusterFile.standardPath).controlSocket)
   }
 
   /// - Parameter socketOfFile: the cluster file's `control.socket`, which applies if no option names one.
-  func client(socketOfFile: @autoclosure () -> String?) -> ControlClient {
-    let endpoint =
-      url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? socketOfFile() ?? Self.standardSocket)
-    return ControlClient(endpoint: endpoint, timeout: timeout.duration)
+  func endpoint(socketOfFile: @autoclosure () -> String?) -> ServiceEndpoint {
+    url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? socketOfFile() ?? Self.standardSocket)
   }
 }
 

@@ -16,7 +16,7 @@ struct OverviewPage {
     let layout = AddressEntries(status.summary, routers: status.virtualRouters)
     let parts = [
       heading(with: layout.general), table(of: layout.entries), unverified, pins, reasonsToWait,
-      oldConnections, lastMoveLine,
+      failbacks, oldConnections, lastMoveLine,
     ]
     return parts.filter { !$0.isEmpty }.joined(separator: "\n")
   }
@@ -44,6 +44,15 @@ struct OverviewPage {
     }
     let facts = routers.map { router in (router.name, router.reason) }
     return paragraphs(facts) { names, reason in "\(names): \(reason)" }
+  }
+
+  /// The pending failbacks to other nodes. ``reasonsToWait`` has those to this node.
+  private var failbacks: String {
+    let facts = status.summary.addresses.compactMap { address -> (String, String)? in
+      guard let node = address.outlook?.failback, node != status.node else { return nil }
+      return (address.title, node)
+    }
+    return paragraphs(facts) { addresses, node in "\(addresses): a failback to \(node) is pending" }
   }
 
   /// A paragraph about the addresses that `vipctl move` has pinned to a node.
