@@ -9,7 +9,12 @@ struct HistoryLine: Codable {
 
   let entry: HistoryEntry
 
-  private enum CodingKeys: String, CodingKey { case version }
+  private enum CodingKeys: String, CodingKey {
+    case version
+    /// A standby change is nested under this key, so that 0.11 skips the line. It would count it against its limit of
+    /// moves.
+    case standby
+  }
 
   init(_ entry: HistoryEntry) { self.entry = entry }
 
@@ -18,12 +23,13 @@ struct HistoryLine: Codable {
     if let version = try line.decodeIfPresent(Int.self, forKey: .version), version != Self.version {
       throw DecodingError.dataCorruptedError(forKey: .version, in: line, debugDescription: "an unknown version")
     }
-    entry = try HistoryEntry(from: decoder)
+    entry = try line.decodeIfPresent(HistoryEntry.self, forKey: .standby) ?? HistoryEntry(from: decoder)
   }
 
   func encode(to encoder: any Encoder) throws {
-    try entry.encode(to: encoder)
+    if entry.hasStandby == nil { try entry.encode(to: encoder) }
     var line = encoder.container(keyedBy: CodingKeys.self)
+    if entry.hasStandby != nil { try line.encode(entry, forKey: .standby) }
     try line.encode(Self.version, forKey: .version)
   }
 

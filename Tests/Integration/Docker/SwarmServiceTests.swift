@@ -292,7 +292,8 @@ struct SwarmServiceTests {
   private func expectQuietStart(_ swarm: SwarmHosts) async throws {
     let history = try swarm.run(
       "docker exec $(docker ps --quiet --filter 'name=^vipd\\.') vipctl history --json", on: "n2")
-    #expect(try HistoryEntry.decodeLines(history).count <= 2, "one holder, and one move at most: \(history)")
+    let entries = try HistoryEntry.decodeLines(history).filter { $0.hasStandby == nil }
+    #expect(entries.count <= 2, "one holder, and one move at most: \(history)")
     // On a busy machine, two nodes may have held the address for a moment at the start.
     try await eventually(within: DockerEngine.patience, "no other host claims the address") {
       (try? swarm.status("n1"))?.addressConflicts.isEmpty == true

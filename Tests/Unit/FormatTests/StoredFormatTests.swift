@@ -139,6 +139,18 @@ struct StoredFormatTests {
     }
   }
 
+  @Test("A standby change opens again, and a reader of flat entries, such as 0.11, skips it")
+  func standbyChange() throws {
+    let line = """
+      {"standby":{"cause":"why","from":"n1","has_standby":false,"time":"2027-01-05T04:54:11.237Z","to":"n1",\
+      "virtual_router":"a","virtual_routers":["a","b"]},"version":1}
+      """
+    let entry = try #require(try openHistory(line).entries.first)
+    #expect(entry.kind == .standby(isReady: false, holder: "n1", virtualRouters: ["a", "b"]))
+    #expect(try JSON.line(HistoryLine(entry)) == line)
+    #expect(throws: (any Error).self) { try JSON.decode(HistoryEntry.self, from: line.utf8) }
+  }
+
   @Test(
     "A line that cannot be read is reported, and the others stay",
     arguments: [

@@ -387,7 +387,7 @@ struct ClusterViewTests {
     status.report.trackers = Array(repeating: .init(name: "t", up: false, detail: long), count: 100)
     let transitions = Array(
       repeating: ControlEvent(time: wallClock.timestamp(), kind: .transition, message: long), count: 100)
-    let report = ReportMessage(limiting: status.report, transitions: transitions, moves: [])
+    let report = ReportMessage(limiting: status.report, transitions: transitions, moves: [], standbyChanges: [])
     // The encoder drops transitions and roles from a report that is too long.
     let received = try #require(ReportMessage(decoding: report.encoded))
     #expect(received.report.roles.map(\.name) == ["ingress"])

@@ -45,6 +45,20 @@ import Testing
     #expect(change != nil && change?.endedOutage == nil)
   }
 
+  @Test("An outage names the addresses that failed during it, also on other nodes")
+  func outageAddresses() throws {
+    var log = AttemptLog()
+    var outages: [HistoryEntry] = []
+    for (second, failed) in [[], [40], [41], [], [42], [42], []].enumerated() {
+      let change = log.record(
+        failed.isEmpty ? .answered : .failed("no"), failedAddresses: failed.map(ip),
+        at: Instant(sinceBoot: .seconds(second)), wallClock: wallClock)
+      if let outage = change?.endedOutage { outages.append(.init(outage, of: "r", seenFrom: "n2", endedAt: wallClock)) }
+    }
+    #expect(outages.map(\.addresses) == [[ip(40), ip(41)], [ip(42)]])
+    #expect(ReportMessage(decoding: ReportMessage(report: swarm1().report, moves: outages).encoded)?.moves == outages)
+  }
+
   @Test("The history shows an outage once, with all nodes that have measured it")
   func merging() {
     let entries = [("n3", 100), ("n2", 101), ("n2", 110)].map { node, end in

@@ -73,6 +73,32 @@ import TextOutput
       ])
   }
 
+  @Test("history --since filters the JSON too, and mentions a standby that was lost before")
+  func historySince() async throws {
+    try await withDaemon { daemon in
+      let lines = [
+        #"{"cause":"old loss","from":"a","to":"a","has_standby":false,"virtual_routers":["ingress"],"#: "01",
+        #"{"cause":"outage","from":null,"to":null,"outage_seconds":3,"addresses":["203.0.113.9"],"#: "03",
+      ]
+      for (fields, day) in lines {
+        let line = fields + #""virtual_router":"ingress","time":"2020-01-\#(day)T12:00:00.000Z"}"#
+        daemon.source.history.add(try JSON.decode(HistoryEntry.self, from: line.utf8))
+      }
+      let history = ["history", "--timeout", "30s", "--control", daemon.path]
+      let all = try await vipctl(history).output
+      #expect(all.contains(/10\.0\.10\.39 +no standby/) && all.contains(/203\.0\.113\.9 +unreachable for 3 s/))
+      for since in ["2020-01-02", "2020-01-03 12:00", "2020-01-03T12:00:00Z"] {
+        let run = try await vipctl(history + ["--json", "--since", since])
+        #expect(run.output.contains("203.0.113.9") && !run.output.contains("old loss"))
+        #expect(run.errors.contains("10.0.10.39 had already lost its standby"))
+      }
+      #expect(try await vipctl(history + ["--json", "--since", "12h"]).output == "")
+      for wrong in ["12", "2020-02-31", "2020-01-03 1", "yesterday"] {
+        #expect(try await vipctl(history + ["--since", wrong]).code == 64)
+      }
+    }
+  }
+
   @Test func drainsAndResumes() async throws {
     try await withDaemon { daemon in
       let at = ["--timeout", "30s", "--control", daemon.path]

@@ -675,6 +675,9 @@ public nonisolated struct WireStatus: Sendable {
 
   public var transitions: [WireStatus.Transition] = []
 
+  /// Entries with `has_standby`. They are not among `moves`, where version 0.11 would count them as moves.
+  public var standbyChanges: [WireStatus.Move] = []
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   public nonisolated enum Impact: SwiftProtobuf.Enum, Swift.CaseIterable {
@@ -980,11 +983,27 @@ public nonisolated struct WireStatus: Sendable {
     /// Set only in an entry about a split brain: how long a second node was Active. The split brain ended at `time`.
     public var splitBrainMilliseconds: UInt32 = 0
 
+    /// The addresses that did not answer during an outage.
+    public var addresses: [String] = []
+
+    /// Set only in an entry about `virtual_routers` losing or regaining their ready standby.
+    public var hasStandby_p: Bool {
+      get {_hasStandby_p ?? false}
+      set {_hasStandby_p = newValue}
+    }
+    /// Returns true if `hasStandby_p` has been explicitly set.
+    public var hasHasStandby_p: Bool {self._hasStandby_p != nil}
+    /// Clears the value of `hasStandby_p`. Subsequent reads from it will return its default value.
+    public mutating func clearHasStandby_p() {self._hasStandby_p = nil}
+
+    public var virtualRouters: [String] = []
+
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
     public init() {}
 
     fileprivate var _isHealthy: Bool? = nil
+    fileprivate var _hasStandby_p: Bool? = nil
   }
 
   /// A change of the node's own state.
@@ -1775,7 +1794,7 @@ nonisolated extension WireStatusPart: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Status"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0\u{3}standby_changes\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1793,6 +1812,7 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       case 8: try { try decoder.decodeRepeatedMessageField(value: &self.roles) }()
       case 9: try { try decoder.decodeRepeatedMessageField(value: &self.moves) }()
       case 10: try { try decoder.decodeRepeatedMessageField(value: &self.transitions) }()
+      case 11: try { try decoder.decodeRepeatedMessageField(value: &self.standbyChanges) }()
       default: break
       }
     }
@@ -1829,6 +1849,9 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     if !self.transitions.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.transitions, fieldNumber: 10)
     }
+    if !self.standbyChanges.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.standbyChanges, fieldNumber: 11)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1843,6 +1866,7 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     if lhs.roles != rhs.roles {return false}
     if lhs.moves != rhs.moves {return false}
     if lhs.transitions != rhs.transitions {return false}
+    if lhs.standbyChanges != rhs.standbyChanges {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2256,7 +2280,7 @@ nonisolated extension WireStatus.CrossCheck: SwiftProtobuf.Message, SwiftProtobu
 
 nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Move"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}time\0\u{3}virtual_router\0\u{1}from\0\u{1}to\0\u{1}cause\0\u{3}silence_milliseconds\0\u{3}is_healthy\0\u{3}outage_milliseconds\0\u{1}observers\0\u{3}split_brain_milliseconds\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}time\0\u{3}virtual_router\0\u{1}from\0\u{1}to\0\u{1}cause\0\u{3}silence_milliseconds\0\u{3}is_healthy\0\u{3}outage_milliseconds\0\u{1}observers\0\u{3}split_brain_milliseconds\0\u{1}addresses\0\u{3}has_standby\0\u{3}virtual_routers\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2274,6 +2298,9 @@ nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._Mes
       case 8: try { try decoder.decodeSingularUInt32Field(value: &self.outageMilliseconds) }()
       case 9: try { try decoder.decodeRepeatedStringField(value: &self.observers) }()
       case 10: try { try decoder.decodeSingularUInt32Field(value: &self.splitBrainMilliseconds) }()
+      case 11: try { try decoder.decodeRepeatedStringField(value: &self.addresses) }()
+      case 12: try { try decoder.decodeSingularBoolField(value: &self._hasStandby_p) }()
+      case 13: try { try decoder.decodeRepeatedStringField(value: &self.virtualRouters) }()
       default: break
       }
     }
@@ -2314,6 +2341,15 @@ nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if self.splitBrainMilliseconds != 0 {
       try visitor.visitSingularUInt32Field(value: self.splitBrainMilliseconds, fieldNumber: 10)
     }
+    if !self.addresses.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.addresses, fieldNumber: 11)
+    }
+    try { if let v = self._hasStandby_p {
+      try visitor.visitSingularBoolField(value: v, fieldNumber: 12)
+    } }()
+    if !self.virtualRouters.isEmpty {
+      try visitor.visitRepeatedStringField(value: self.virtualRouters, fieldNumber: 13)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2328,6 +2364,9 @@ nonisolated extension WireStatus.Move: SwiftProtobuf.Message, SwiftProtobuf._Mes
     if lhs.outageMilliseconds != rhs.outageMilliseconds {return false}
     if lhs.observers != rhs.observers {return false}
     if lhs.splitBrainMilliseconds != rhs.splitBrainMilliseconds {return false}
+    if lhs.addresses != rhs.addresses {return false}
+    if lhs._hasStandby_p != rhs._hasStandby_p {return false}
+    if lhs.virtualRouters != rhs.virtualRouters {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2647,4 +2686,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: a585a2c8842f34f167402f2de397f7fbd28294a9b700a1286be64142a7bb695b  peers.proto
+// SHA-256: e5bfd10e63a8cb292346dc175feef77bd811a3627fa76c8da75e31f3b809893a  peers.proto

@@ -79,6 +79,13 @@ public struct TransitionRecord: Codable, Sendable, Hashable {
   public var moves: [HistoryEntry]
   /// Changes in a holder's health, split brains, and the outages that `verify` has measured; the oldest first.
   public var outages: [HistoryEntry] = []
+  /// When addresses lost and regained their ready standby, the oldest first; nil from version 0.11.
+  public var standbyChanges: [HistoryEntry]?
+
+  enum CodingKeys: String, CodingKey {
+    case transitions, others, moves, outages
+    case standbyChanges = "standby_changes"
+  }
 
   public init(transitions: [ControlEvent], others: [ControlEvent] = [], moves: [HistoryEntry] = []) {
     self.transitions = transitions

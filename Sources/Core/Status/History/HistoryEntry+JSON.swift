@@ -1,11 +1,12 @@
 // Encodes a history entry as the flat record that the history file, the HTTP API, and the nodes' reports use.
 // Other versions of vipd read and write this record too.
 
+import NetworkTypes
 import TextOutput
 
 extension HistoryEntry: Codable {
-  /// The flat record. It describes a move unless `silence`, `splitBrain`, `isHealthy`, or `outage` is set. A transition
-  /// does not use it, and is written as its ``ControlEvent``.
+  /// The flat record. It describes a move unless `silence`, `splitBrain`, `isHealthy`, `hasStandby`, or `outage` is set.
+  /// A transition does not use it, and is written as its ``ControlEvent``.
   struct Fields: Codable {
     var time: String
     var virtualRouter: String
@@ -17,9 +18,14 @@ extension HistoryEntry: Codable {
     var isHealthy: Bool?
     var outage: Seconds?
     var observers: [String]?
+    var addresses: [IPAddress]?
+    var hasStandby: Bool?
+    var virtualRouters: [String]?
 
     enum CodingKeys: String, CodingKey {
-      case time, from, to, cause, observers
+      case time, from, to, cause, observers, addresses
+      case hasStandby = "has_standby"
+      case virtualRouters = "virtual_routers"
       case virtualRouter = "virtual_router"
       case silence = "silence_seconds"
       case splitBrain = "split_brain_seconds"
@@ -40,10 +46,14 @@ extension HistoryEntry: Codable {
         .splitBrain(splitBrain.wrappedValue, holder: holder)
       } else if let holder, let isHealthy = fields.isHealthy {
         .health(isHealthy: isHealthy, holder: holder)
+      } else if let holder, let hasStandby = fields.hasStandby {
+        .standby(
+          isReady: hasStandby, holder: holder, virtualRouters: (fields.virtualRouters ?? []).map(NodeReport.short))
       } else {
         .move(from: fields.from.map(NodeReport.short), to: holder)
       }
     self.init(time: fields.time, virtualRouter: fields.virtualRouter, kind: kind, cause: NodeReport.short(fields.cause))
+    addresses = fields.addresses ?? []
   }
 
   var fields: Fields {
@@ -56,6 +66,10 @@ extension HistoryEntry: Codable {
     case .outage(let length, let observers):
       fields.outage = Seconds(wrappedValue: length)
       fields.observers = observers
+      fields.addresses = addresses.isEmpty ? nil : addresses
+    case .standby(let isReady, _, let names):
+      fields.hasStandby = isReady
+      fields.virtualRouters = names
     }
     return fields
   }

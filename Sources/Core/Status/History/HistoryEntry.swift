@@ -15,6 +15,8 @@ public struct HistoryEntry: Sendable, Hashable {
   public var kind: Kind
   /// The cause in words: `proxy failed on web1: connection refused`
   public var cause: String
+  /// The addresses that did not answer during an outage; empty for other kinds, and in entries of version 0.11.
+  public var addresses: [IPAddress] = []
 
   public enum Kind: Sendable, Hashable {
     /// The addresses have moved. `from` or `to` is nil if no node held them before or afterwards.
@@ -27,6 +29,8 @@ public struct HistoryEntry: Sendable, Hashable {
     case health(isHealthy: Bool, holder: String)
     /// These nodes have measured an outage with `verify`.
     case outage(Duration, observers: [String])
+    /// These virtual routers have lost their ready standby, or have one again.
+    case standby(isReady: Bool, holder: String, virtualRouters: [String])
     /// A node has changed its state.
     indirect case transition(ControlEvent)
   }
@@ -40,7 +44,7 @@ public struct HistoryEntry: Sendable, Hashable {
   public var to: String? {
     switch kind {
     case .move(_, let holder): holder
-    case .silence(_, let holder), .splitBrain(_, let holder), .health(_, let holder): holder
+    case .silence(_, let holder), .splitBrain(_, let holder), .health(_, let holder), .standby(_, let holder, _): holder
     case .outage, .transition: nil
     }
   }
@@ -61,6 +65,16 @@ public struct HistoryEntry: Sendable, Hashable {
   /// The holder's new health; nil for other kinds.
   public var isHealthy: Bool? {
     if case .health(let isHealthy, _) = kind { isHealthy } else { nil }
+  }
+
+  /// Whether a standby is ready from now on; nil for other kinds.
+  public var hasStandby: Bool? {
+    if case .standby(let isReady, _, _) = kind { isReady } else { nil }
+  }
+
+  /// All virtual routers that the entry is about. Only a standby change can have several.
+  public var virtualRouters: [String] {
+    if case .standby(_, _, let names) = kind { names } else { [virtualRouter] }
   }
 
   /// The nodes that have measured an outage; empty for other kinds.
@@ -134,7 +148,7 @@ extension HistoryEntry {
     let caveat = outage.wasObserverCutOff ? "\(node) had lost its own link; " : ""
     self.init(
       time: end.timestamp(), virtualRouter: virtualRouter, kind: .outage(outage.length, observers: [node]),
-      cause: NodeReport.short(caveat + outage.cause))
+      cause: NodeReport.short(caveat + outage.cause), addresses: outage.addresses)
   }
 
   /// A key that tells entries apart, and puts them in the same order on all nodes.
@@ -155,6 +169,13 @@ extension HistoryEntry {
 }
 
 extension [HistoryEntry] {
+  /// The latest of these entries for each virtual router, by its name.
+  public var latestByRouter: [String: HistoryEntry] {
+    reduce(into: [:]) { latest, entry in
+      for name in entry.virtualRouters { latest[name] = entry }
+    }
+  }
+
   /// The entries for display: an outage that several nodes have measured appears once, and its cause names them.
   public var mergingObservers: [HistoryEntry] {
     let maxLookBack = 64
@@ -163,6 +184,7 @@ extension [HistoryEntry] {
       if let index = merged.indices.suffix(maxLookBack).last(where: { merged[$0].isSameOutage(as: entry) }) {
         merged[index].kind = .outage(
           merged[index].outage ?? .zero, observers: merged[index].observers + entry.observers)
+        merged[index].addresses = (merged[index].addresses + entry.addresses).uniqued
       } else {
         merged.append(entry)
       }

@@ -17,7 +17,7 @@ public struct HistoryLog: Sendable {
   /// A group of entries with its own size limit, so that a service in a crash loop cannot push the moves out of the
   /// log.
   fileprivate enum Share {
-    case moves, outages, ownTransitions, othersTransitions
+    case moves, outages, standbyChanges, ownTransitions, othersTransitions
 
     var capacity: Int { self == .moves || self == .ownTransitions ? 1000 : 250 }
   }
@@ -49,7 +49,10 @@ public struct HistoryLog: Sendable {
   /// This node's transitions.
   public var transitions: [ControlEvent] { entries(in: .ownTransitions).compactMap(\.transition) }
 
-  /// All entries but the transitions.
+  /// The losses and returns of a ready standby.
+  var standbyChanges: [HistoryEntry] { entries(in: .standbyChanges) }
+
+  /// All entries but the transitions and the standby changes.
   public var moves: [HistoryEntry] { entries.filter { $0.share == .moves || $0.share == .outages } }
 
   /// For each virtual router whose holder has restarted vipd without a move, returns how long that node had held the
@@ -84,6 +87,7 @@ public struct HistoryLog: Sendable {
     let others = entries(in: .othersTransitions).compactMap(\.transition)
     var record = TransitionRecord(transitions: transitions, others: others, moves: entries(in: .moves))
     record.outages = entries(in: .outages).mergingObservers
+    record.standbyChanges = standbyChanges
     return record
   }
 
@@ -95,6 +99,7 @@ extension HistoryEntry {
     switch kind {
     case .move, .silence: .moves
     case .splitBrain, .health, .outage: .outages
+    case .standby: .standbyChanges
     case .transition(let event): event.node == nil ? .ownTransitions : .othersTransitions
     }
   }
@@ -102,7 +107,8 @@ extension HistoryEntry {
   /// Whether two entries record the same event. This compares only the identifying fields, because a node with another
   /// version may forward an entry without the fields that it does not know.
   fileprivate func isSame(as other: HistoryEntry) -> Bool {
-    virtualRouter == other.virtualRouter && transition == other.transition && key == other.key
+    guard hasStandby == other.hasStandby else { return false }
+    return virtualRouter == other.virtualRouter && transition == other.transition && key == other.key
   }
 
   /// The order of entries with the same time. Transitions stay in the order in which they happened.

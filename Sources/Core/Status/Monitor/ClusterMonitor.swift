@@ -38,6 +38,7 @@ public struct ClusterMonitor: Sendable {
   private var reports: ReceivedReports = ReceivedReports()
   private var demotions: DemotionPolicy = DemotionPolicy()
   private var historyWriter: HistoryWriter = HistoryWriter()
+  private var standbys: StandbyWatch = StandbyWatch()
   private var liveNodes: [String] = []
   private var changeLog: ChangeLog = ChangeLog()
 
@@ -67,9 +68,10 @@ public struct ClusterMonitor: Sendable {
     var history = history
     var directives = reports.read(from: local, into: &history, at: now, wallClock: wallClock)
     let view = view(from: local, history: history, at: now, wallClock: wallClock)
-    for entry in historyWriter.newEntries(in: view, at: now, wallClock: wallClock) where history.add(entry) {
-      directives.append(.record(entry))
-    }
+    var entries = historyWriter.newEntries(in: view, at: now, wallClock: wallClock)
+    entries += standbys.newEntries(
+      for: view.summary.addresses, on: local.name, history: history.standbyChanges, at: now, wallClock: wallClock)
+    for entry in entries where history.add(entry) { directives.append(.record(entry)) }
     directives.append(.report(ReportMessage(local.report, history: history, wallClock: wallClock).encoded))
     directives += changeLog.changes(in: view, at: now, wallClock: wallClock)
     directives += demotions.evaluate(view.policyEvidence, at: now).compactMap { directive(for: $0, in: view) }
@@ -106,7 +108,7 @@ public struct ClusterMonitor: Sendable {
   private func interval(after summary: ClusterSummary) -> Duration {
     if demotions.isConfirming { return Self.minInterval }
     let isSettling = summary.addresses.contains(where: \.hasJustMoved)
-    let isCounting = alerts.isCounting || demotions.closedPorts.isCounting
+    let isCounting = alerts.isCounting || demotions.closedPorts.isCounting || standbys.isCounting
     let isQuiet = !isSettling && !isCounting && summary.level == .ok
     return isQuiet ? Self.quietInterval : Self.problemInterval
   }

@@ -41,7 +41,7 @@ struct ReceivedReports: Sendable {
         // The transitions in the first report after a start are old.
         if old != nil { directives.append(.publish(announcement(of: event, by: peer.name, wallClock: wallClock))) }
       }
-      for entry in message.moves where history.add(entry) { directives.append(.record(entry)) }
+      for entry in message.moves + message.standbyChanges where history.add(entry) { directives.append(.record(entry)) }
 
       var entry = Entry(digest: sent.digest, fileDigest: local.report.digest, report: message.report, lastChange: now)
       if let old, old.report.hasSameState(as: message.report) { entry.lastChange = old.lastChange }

@@ -33,6 +33,8 @@ public struct AttemptLog: Sendable {
     public var cause: String
     /// Whether the node that measured the outage lacked its own link meanwhile. Clients may then have been served.
     public var wasObserverCutOff = false
+    /// The addresses that have failed in any of the attempts.
+    public var addresses: [IPAddress] = []
   }
 
   /// The new result after an attempt, and the outage that has ended with it, if any.
@@ -49,6 +51,8 @@ public struct AttemptLog: Sendable {
   private var wasCutOff = false
   private var lastFailure = ""
   private var lastFailedAddresses: [IPAddress]?
+  /// The addresses that have failed in the last ``failuresInARow`` attempts.
+  private var outageAddresses: [IPAddress] = []
   private var lastAttempt: Instant?
   /// The result of the attempts since this vipd started.
   private var latest = Reachability()
@@ -86,6 +90,8 @@ public struct AttemptLog: Sendable {
     case .failed(let cause):
       lastFailure = NodeReport.short(cause)
       lastFailedAddresses = failedAddresses
+      if failuresInARow == 0 { outageAddresses = [] }
+      outageAddresses = Set(outageAddresses).union(failedAddresses ?? []).sorted()
       append(isAnswered: false, wallClock: wallClock)
     }
     latest.outageSurvey = latest.result == .unreachable ? outageSurvey : nil
@@ -111,7 +117,7 @@ public struct AttemptLog: Sendable {
     guard latest.result == .unreachable, latest.hasSucceeded else { return nil }
     return UnreachablePeriod(
       length: ClusterConfiguration.Verification.interval * failuresInARow, cause: lastFailure,
-      wasObserverCutOff: wasCutOff)
+      wasObserverCutOff: wasCutOff, addresses: outageAddresses)
   }
 
   private mutating func forget(because reason: String?) {

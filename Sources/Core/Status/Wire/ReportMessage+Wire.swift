@@ -21,14 +21,19 @@ extension ReportMessage {
       roles: wire.roles.compactMap { NodeReport.Role($0, beside: problems) },
       trackers: wire.trackers.map(NodeReport.Tracker.init))
     moves = wire.moves.map(HistoryEntry.init)
+    standbyChanges = wire.standbyChanges.map(HistoryEntry.init)
     transitions = wire.transitions.map(ControlEvent.init)
   }
 
-  /// The bytes to send. If the report is too long, its last problems are dropped first, then history entries, and
-  /// then virtual routers.
+  /// The bytes to send. If the report is too long, its oldest standby changes are dropped first, then its last problems,
+  /// then other history entries, and then virtual routers.
   public var encoded: [UInt8] {
     var wire = wire
     var bytes = wire.encoded
+    while bytes.count > StatusPart.maxStatusSize, !wire.standbyChanges.isEmpty {
+      wire.standbyChanges = wire.standbyChanges.suffix(wire.standbyChanges.count / 2)
+      bytes = wire.encoded
+    }
     while bytes.count > StatusPart.maxStatusSize, wire.problems.count > NodeReport.minProblems {
       wire.problems = Array(wire.problems.prefix(max(NodeReport.minProblems, wire.problems.count / 2)))
       bytes = wire.encoded
@@ -53,6 +58,7 @@ extension ReportMessage {
     wire.trackers = report.trackers.map(\.wire)
     wire.roles = report.roles.map(\.wire)
     wire.moves = moves.map(\.wire)
+    wire.standbyChanges = standbyChanges.map(\.wire)
     wire.transitions = transitions.map(\.wire)
     return wire
   }
@@ -209,6 +215,9 @@ extension HistoryEntry {
     fields.outage = Seconds(milliseconds: wire.outageMilliseconds)
     fields.observers = Array(wire.observers.prefix(1))
     if wire.hasIsHealthy { fields.isHealthy = wire.isHealthy }
+    if wire.hasHasStandby_p { fields.hasStandby = wire.hasStandby_p }
+    fields.virtualRouters = wire.virtualRouters
+    fields.addresses = wire.addresses.compactMap { IPAddress($0) }
     self.init(fields)
   }
 
@@ -223,6 +232,9 @@ extension HistoryEntry {
     if let isHealthy { wire.isHealthy = isHealthy }
     wire.outageMilliseconds = outage?.wireMilliseconds ?? 0
     wire.observers = observers
+    wire.addresses = addresses.map(\.description)
+    if let hasStandby { wire.hasStandby_p = hasStandby }
+    wire.virtualRouters = fields.virtualRouters ?? []
     if case .splitBrain(let length, _) = kind { wire.splitBrainMilliseconds = length.wireMilliseconds }
     return wire
   }

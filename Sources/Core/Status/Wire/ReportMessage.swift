@@ -9,6 +9,8 @@ public struct ReportMessage: Sendable, Hashable {
   public var transitions: [ControlEvent] = []
   /// The latest moves that the node knows of, whichever node has recorded them.
   public var moves: [HistoryEntry] = []
+  /// Likewise, the latest losses and returns of a ready standby.
+  public var standbyChanges: [HistoryEntry] = []
 }
 
 extension ReportMessage {
@@ -34,11 +36,13 @@ extension ReportMessage {
     let recentMoves = moves.count { $0.time > periodStart }
     self.init(
       limiting: report, transitions: transitions.suffix(max(Self.minTransitions, recentTransitions)),
-      moves: moves.suffix(max(Self.minMoves, recentMoves)))
+      moves: moves.suffix(max(Self.minMoves, recentMoves)), standbyChanges: history.standbyChanges)
   }
 
   /// Applies the limits on texts and lists. The receiver does this again, because the sender may have other limits.
-  init(limiting report: NodeReport, transitions: [ControlEvent], moves: [HistoryEntry]) {
+  init(limiting report: NodeReport, transitions: [ControlEvent], moves: [HistoryEntry], standbyChanges: [HistoryEntry])
+  {
+    self.standbyChanges = standbyChanges.suffix(Self.minMoves)
     self.report = report.limited
     self.moves = moves.suffix(Self.maxMoves)
     self.transitions = transitions.suffix(Self.maxTransitions).map { event in
@@ -64,9 +68,12 @@ extension ReportMessage {
       if let router = event.virtualRouter, !names.contains(router) { return false }
       return isPlausible(event.time)
     }
+    func isUsable(_ entry: HistoryEntry) -> Bool {
+      entry.virtualRouters.contains(where: names.contains) && isPlausible(entry.time)
+    }
     return ReportMessage(
       limiting: report.restricted(to: nodes, virtualRouters: names), transitions: usableTransitions,
-      moves: moves.filter { move in names.contains(move.virtualRouter) && isPlausible(move.time) })
+      moves: moves.filter(isUsable), standbyChanges: standbyChanges.filter(isUsable))
   }
 }
 

@@ -1,7 +1,7 @@
 import Status
 import TextOutput
 
-/// The output of `vipctl history`: an entry for each time that an address moved, or failed without a move. Pure.
+/// The output of `vipctl history`: an entry for each time that an address moved or failed, or its standby did. Pure.
 struct MovesPage {
   let moves: [HistoryEntry]
   let status: NodeStatus
@@ -42,6 +42,7 @@ struct MovesPage {
   private func event(of move: HistoryEntry) -> TextTable.Cell {
     if let outage = move.outage { return .init("unreachable for \(outage.inWords)", .bad) }
     if case .splitBrain(let length, _) = move.kind { return .init("two holders for \(length.inWords)", .bad) }
+    if let hasStandby = move.hasStandby { return hasStandby ? .init("standby ready") : .init("no standby", .warning) }
     let holder = move.to ?? "no node"
     guard move.isMove else { return .init("stays on \(holder)", .dim) }
     return .init("\(move.from ?? "no node") → \(holder)", move.to == nil ? .bad : .bold)

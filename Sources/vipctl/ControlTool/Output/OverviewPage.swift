@@ -144,9 +144,13 @@ struct OverviewPage {
 }
 
 extension NodeStatus {
-  /// The address that moved; the virtual router's name if this node does not know it.
-  func title(of move: HistoryEntry) -> String {
-    summary.addresses.first { $0.virtualRouter == move.virtualRouter }?.addresses.first ?? move.virtualRouter
+  /// The addresses that an entry is about. A virtual router that this node does not know appears by its name.
+  func title(of entry: HistoryEntry) -> String {
+    let maxListed = 3
+    let routers = entry.virtualRouters.map { name in summary.addresses.first { $0.virtualRouter == name }?.title ?? name
+    }
+    let titles = entry.addresses.isEmpty ? routers : entry.addresses.map(\.description)
+    return titles.count > maxListed ? "\(titles[0]) and \(titles.count - 1) more" : titles.joined(separator: ", ")
   }
 
   /// For each virtual router that this node holds: which node is next, and whether it is ready.
