@@ -21,7 +21,7 @@ public enum WaitReason: Sendable, Hashable {
     case .drained: "this node is drained (`vipctl resume` when its maintenance is over)"
     case .noReport(let node): "\(node) has not reported its health yet"
     case .oldVersion: "this vipd is too old to report a pending failback (upgrade and restart it)"
-    case .notServed(let state): "its state is \(state.rawValue.replacing("_", with: " "))"
+    case .notServed(let state): "its state is \(state.rawValue.replacing("_", with: " ")) (`vipctl status` shows why)"
     case .unfinishedHooks: "a hook has not finished on the holder"
     case .ownFault(let fault): "this node is not ready: \(fault)"
     case .noStandby(let successor) where successor.isUnknown:
