@@ -48,9 +48,8 @@ struct HistoryCommand: AsyncParsableCommand {
         Terminal.write(try EventLine(event).output(asJSON: json, color.style))
       }
     } else {
-      let moves = (record.moves + record.outages + standbyChanges).filter { $0.time >= begin }.sorted {
-        $0.time < $1.time
-      }
+      let entries = record.moves + record.outages + standbyChanges
+      let moves = entries.filter { $0.time >= begin }.sorted { $0.time < $1.time }
       let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
       Terminal.write(json ? try page.json : page.text(width: Terminal.outputWidth, color.style))
       // Without this, an empty page would suggest that there was a standby all the time.
