@@ -223,7 +223,7 @@ import TextOutput
   @Test("Invalid options exit with 64 and the usage")
   func invalidOptions() async throws {
     for arguments in [
-      ["status", "--timeout", "0"], ["status", "--timeout", "2"], ["doctor", "--memory", "1d"],
+      ["status", "--timeout", "0"], ["status", "--timeout", "2"], ["doctor", "--memory", "1w"],
       ["status", "--control", "/a", "--url", "http://b"], ["status", "--url", "b"],
     ] {
       let run = try await vipctl(arguments)

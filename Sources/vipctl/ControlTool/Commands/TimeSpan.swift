@@ -4,7 +4,7 @@ import ArgumentParser
 import Configuration
 import TextOutput
 
-/// A duration as an argument: `500ms`, `1.5s`, `30m`, `2h`, or `0`. At most a year.
+/// A duration as an argument: `500ms`, `1.5s`, `30m`, `2h`, `7d`, or `0`. At most a year.
 struct TimeSpan: Sendable {
   private static let maxDuration = Duration.seconds(365 * 86_400)
 
@@ -24,7 +24,9 @@ extension TimeSpan: ExpressibleByArgument {
   static let examples = "A number with its unit, such as 500ms, 90s, 30m, or 2h."
 
   init?(argument: String) {
-    guard let duration = Duration(written: argument), duration <= Self.maxDuration else { return nil }
+    // Only the command line needs days: `history --since 7d`.
+    let days = argument.hasSuffix("d") ? Duration(written: argument.dropLast() + "h").map { $0 * 24 } : nil
+    guard let duration = days ?? Duration(written: argument), duration <= Self.maxDuration else { return nil }
     self.duration = duration
   }
 }
