@@ -40,10 +40,16 @@ struct StandbyWatchTests {
 
   @Test("Brief losses, a slow start, a single node, and another node's addresses leave no entry")
   func quiet() {
-    #expect(entries([(true, 10), (false, 4), (true, 1), (false, 4), (true, 10)]) == [])
+    #expect(entries([(true, 10), (false, 4), (true, 6), (false, 4), (true, 10)]) == [])
     #expect(entries([(false, 50), (true, 10)]) == [])
     #expect(entries([(false, 100)], peers: []) == [])
     #expect(entries(night, holder: "swarm3") == [])
+  }
+
+  @Test("Brief losses in quick succession count as one")
+  func crashLoop() {
+    let loop = [(false, 3), (true, 2), (false, 3), (true, 2), (false, 3)]
+    #expect(entries([(true, 10)] + loop + [(true, 10)]).map(\.hasStandby) == [false, true])
   }
 
   @Test("A standby that never comes after a start is recorded")

@@ -18,6 +18,19 @@ struct StandbyWatch: Sendable {
     var since: Instant
     /// Whether a standby has been ready since this vipd started.
     var wasEverReady: Bool
+    /// The sum of the brief losses just before `since`. Together they count as one, as in a service's crash loop.
+    var earlierLosses: Duration = .zero
+
+    mutating func flip(at now: Instant) {
+      let length = now - since
+      if !isReady, wasEverReady { earlierLosses += length }
+      if isReady, length >= minDuration { earlierLosses = .zero }
+      isReady.toggle()
+      since = now
+      wasEverReady = true
+    }
+
+    func length(at now: Instant) -> Duration { isReady ? now - since : now - since + earlierLosses }
   }
 
   /// By the virtual router's name.
@@ -40,17 +53,14 @@ struct StandbyWatch: Sendable {
     for address in addresses where address.outlook?.peers.isEmpty == false {
       let name = address.virtualRouter
       var seen = earlier[name] ?? Observation(isReady: address.isReady, since: now, wasEverReady: address.isReady)
-      // One of the two states was ready.
-      if seen.isReady != address.isReady {
-        seen = Observation(isReady: address.isReady, since: now, wasEverReady: true)
-      }
+      if seen.isReady != address.isReady { seen.flip(at: now) }
       observations[name] = seen
 
       let wasReady = recorded[name]?.hasStandby ?? true
       guard address.holders == [node], seen.isReady != wasReady else { continue }
       isCounting = true
       let mustBePatient = seen.isReady ? Self.isFlapping(name, in: history, wallClock: wallClock) : !seen.wasEverReady
-      guard now - seen.since >= (mustBePatient ? Self.patience : Self.minDuration) else { continue }
+      guard seen.length(at: now) >= (mustBePatient ? Self.patience : Self.minDuration) else { continue }
       let begin = wallClock - (now - seen.since)
       due.append((address, recorded[name]?.timeOfNextEntry(at: begin) ?? begin))
     }
