@@ -46,8 +46,8 @@ public struct ReloadPlan: Codable, Sendable, Hashable {
   /// The plan for an admin, without the warnings.
   public var lines: [String] {
     guard verdict != .unchanged else { return ["a reload would change nothing"] }
-    let results = checks.map(\.text).filter { !refusals.contains($0) }
+    let outcomes = checks.map(\.text) + (moves.isEmpty ? ["no address would move"] : moves)
     let label = verdict == .refused ? "refused" : "forced"
-    return changes + results + (moves.isEmpty ? ["no address would move"] : moves) + refusals.map { "\(label): \($0)" }
+    return changes + outcomes.filter { !refusals.contains($0) } + refusals.map { "\(label): \($0)" }
   }
 }

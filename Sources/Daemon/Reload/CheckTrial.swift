@@ -17,7 +17,8 @@ struct CheckTrial {
   private var passes: Bool { report?.isUp == true }
 
   private var isMeantToFail: Bool {
-    let isElsewhere = check.isPrimary || report?.benignCause == .elsewhere
+    guard let report, report.isUp == false, !report.isHelperFault else { return false }
+    let isElsewhere = check.isPrimary || report.benignCause == .elsewhere
     return wasUp != true && (isDrained || isElsewhere)
   }
 

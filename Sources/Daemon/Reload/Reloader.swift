@@ -98,8 +98,9 @@ final class Reloader {
       let loaded = try await source.load()
       let plan = try await trial(of: loaded, request)
       guard plan.verdict != .refused else {
-        let cure = "nothing has changed (correct the file, or apply it anyway with `vipctl reload --force`)"
-        throw ControlFailure((plan.refusals + ["\(source.path): \(cure)"]).joined(separator: "\n"), plan: plan)
+        let cure = "correct the file before vipd restarts, or apply it anyway with `vipctl reload --force`"
+        let causes = plan.refusals.joined(separator: "; ")
+        throw ControlFailure("\(source.path) is not applied: \(causes); \(cure)", plan: plan)
       }
       lastRejection = nil
       diskState = .unchanged
@@ -158,8 +159,12 @@ final class Reloader {
       plan.verdict = .unchanged
       return plan
     }
-    plan.moves = forecast.moves(
+    let moves = forecast.moves(
       under: file.virtualRouters(for: context.name), remaining: file.virtualRouters.map(\.name.rawValue))
+    plan.moves = moves.map(\.description)
+    // A `primary` check may fail on any node, but not on the last one that can hold the addresses.
+    let hasExcusedFailure = plan.refusals.isEmpty && plan.checks.contains { !$0.passes }
+    if hasExcusedFailure { plan.refusals = moves.filter(\.isLoss).map(\.description) }
     plan.verdict = plan.refusals.isEmpty || request.isForced ? .accepted : .refused
     return plan
   }

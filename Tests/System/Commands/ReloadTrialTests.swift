@@ -62,7 +62,7 @@ struct ReloadTrialTests {
       try cluster.write(Self.failing)
       let refused = try cluster.plan(on: "n1", exitCode: 1)
       #expect(refused.verdict == .refused && refused.checks.map(\.passes) == [false])
-      #expect(refused.moves == ["ingress would move from n1 to n2"])
+      #expect(refused.moves == ["ingress would move from n1 to n2, if the checks pass there"])
 
       file = ClusterFile(more: ["preempt: false"])
       file.priorities = [100, 200]
@@ -77,6 +77,21 @@ struct ReloadTrialTests {
         #expect(status.configuration.rejected == nil && status.trackers.isEmpty)
       }
       try await cluster.expectMove { try await cluster.reloadAll(by: .command) }
+    }
+  }
+
+  @Test("A `primary` check may fail on a replica, but not on the last node that can hold the address")
+  func primary() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster.write(ClusterFile(trackers: ["db": "file: /run/primary, primary: true"]))
+      try cluster.command("reload", on: "n2")
+      try await cluster.awaitStatus(on: "n1", saying: "no standby")
+      let reload = try cluster.vipctl("reload", on: "n1")
+      #expect(reload.status == .exited(1) && reload.output.contains("no node is ready to take it"))
+      try cluster["n1"].perform("touch /run/primary")
+      try cluster.command("reload", on: "n1")
+      try await cluster.holder(is: "n1")
     }
   }
 

@@ -16,6 +16,7 @@ struct CheckTrialTests {
     (trial(isUp: false, wasUp: false, isStricterOnHolder: true), true, "now fails"),
     (trial(isUp: false, isPrimary: true), false, "does not pass on this node"),
     (trial(isUp: false, wasUp: true, isPrimary: true), true, "now fails"),
+    (trial(isUp: nil, isPrimary: true), true, "now fails"),
     (trial(isUp: false, cause: .elsewhere), false, "does not pass on this node"),
     (trial(isUp: false, cause: .noQuorum), true, "now fails"),
     (trial(isUp: false, isDrained: true), false, "does not pass on this node"),

@@ -6,6 +6,27 @@ import VRRP
 /// Predicts which addresses a new cluster file moves once all nodes have it, if the other nodes' checks keep their
 /// results.
 public struct MoveForecast {
+  /// A virtual router that loses its holder.
+  public enum Move: Sendable, Hashable, CustomStringConvertible {
+    /// `isForFault`: a check fails on the holder, and may fail on the successor too.
+    case handover(String, from: String, to: String, isForFault: Bool = false)
+    /// The holder runs another VRRP daemon, and so its health is unknown.
+    case possible(String, from: String)
+    /// No node would hold the addresses.
+    case loss(String, from: String)
+
+    public var isLoss: Bool { if case .loss = self { true } else { false } }
+
+    public var description: String {
+      switch self {
+      case .handover(let router, let holder, let next, let isForFault):
+        "\(router) would move from \(holder) to \(next)" + (isForFault ? ", if the checks pass there" : "")
+      case .possible(let router, let holder): "\(router) may move from \(holder), whose state is unknown"
+      case .loss(let router, let holder): "\(router) would leave \(holder), and no node is ready to take it"
+      }
+    }
+  }
+
   private let node: Node
   private let trackers: [String: TrackerResult]
   private let now: Instant
@@ -17,24 +38,22 @@ public struct MoveForecast {
     self.now = now
   }
 
-  /// One phrase for each virtual router that would lose its holder.
-  ///
   /// - Parameters:
   ///   - configurations: this node's virtual routers in the new file.
   ///   - remaining: the names of all virtual routers in the new file.
-  public func moves(under configurations: [VirtualRouterConfiguration], remaining: [String]) -> [String] {
+  public func moves(under configurations: [VirtualRouterConfiguration], remaining: [String]) -> [Move] {
     let old = node.configurations
     let predecessors = configurations.map { $0.predecessor(in: old, new: configurations) }
-    let moved = zip(configurations, predecessors).compactMap { new, index -> String? in
+    let moved = zip(configurations, predecessors).compactMap { new, index -> Move? in
       guard let index, let router = node.routers[old[index].vrid] else { return nil }
       return move(of: router, under: new)
     }
     let left = old.indices.filter { !predecessors.contains($0) }.map { old[$0] }
     let handedOver = left.filter { remaining.contains($0.name) && node.routers[$0.vrid]?.isActive == true }
-    return moved + handedOver.map { "\($0.name) would move from \(node.conditions.name) to another node" }
+    return moved + handedOver.map { .handover($0.name, from: node.conditions.name, to: "another node") }
   }
 
-  private func move(of router: RouterController, under new: VirtualRouterConfiguration) -> String? {
+  private func move(of router: RouterController, under new: VirtualRouterConfiguration) -> Move? {
     guard let holder = router.holders(at: now).first, let family = new.families.first else { return nil }
     let present = router.election.conditions.fitness
     let own = ownFitness(under: new, now: present)
@@ -45,14 +64,14 @@ public struct MoveForecast {
     }
     let isPlainHolder = candidates[holder] == nil && family.peers.contains { $0.node == holder }
     if isPlainHolder {
-      return own.priority > present.priority ? "\(new.name) may move from \(holder), whose state is unknown" : nil
+      return own.priority > present.priority ? .possible(new.name, from: holder) : nil
     }
     let held = candidates.removeValue(forKey: holder)?.fitness ?? .absent
     let next = successor(of: held, among: Array(candidates.values))
     if let name = candidates.first(where: { $0.value == next })?.key {
-      return "\(new.name) would move from \(holder) to \(name)"
+      return .handover(new.name, from: holder, to: name, isForFault: holder == node.conditions.name && !own.isHealthy)
     }
-    return held.participates ? nil : "\(new.name) would leave \(holder), and no node is ready to take it"
+    return held.participates ? nil : .loss(new.name, from: holder)
   }
 
   private func ownFitness(under new: VirtualRouterConfiguration, now present: Fitness) -> Fitness {
