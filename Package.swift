@@ -147,7 +147,8 @@ let package = Package(
       "Sources/vipctl/ControlTool",
       [
         "ControlAPI", "Status", "Convert", "Configuration", "Doctor", "Peers", "ConfigurationFiles",
-        "HealthChecks", "ProblemTypes", "RouterTypes", "VRRP", "HTTPClient", "CLinux", argumentParser, systemPackage,
+        "HealthChecks", "ProblemTypes", "RouterTypes", "VRRP", "HTTPClient", "CLinux", argumentParser, subprocess,
+        systemPackage,
       ] + support),
     pureModule(
       "Sources/vipctl/Convert", ["Configuration", "RouterTypes", "VRRP", "NetworkTypes", "TextOutput"]),
