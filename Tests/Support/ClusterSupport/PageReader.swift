@@ -135,11 +135,13 @@ struct PageReader {
       try doctor.standIn("systemctl", on: node.name, Self.serviceManager)
       try doctor.standIn("apt-get", on: node.name, Self.packageManager)
       try doctor.standIn("scp", on: node.name, #"[ "$1" != -r ] || shift; echo "$1 $2" >>/run/copies"#)
-      try doctor.standIn("ssh", on: node.name, #"{ echo "${1#*@}"; shift; echo "$*"; base64 -w 0; } >/run/remote"#)
+      try doctor.standIn("ssh", on: node.name, Self.ssh)
       try doctor.standIn("hostname", on: node.name, "echo \(node.name)")
     }
     switch environment {
-    case .vipd: try await prepareDaemons(file: Self.smallFile, port: 443)
+    case .vipd:
+      for node in testbed.nodes { try await node.startRemoteShell() }
+      try await prepareDaemons(file: Self.smallFile, port: 443)
     case .example:
       for node in testbed.nodes { try await node.startStubsOfSwarmExample() }
       try await prepareDaemons(file: DocumentationPage.readmeFile(), port: 80)
@@ -150,6 +152,12 @@ struct PageReader {
     case .compose: try await prepareCompose()
     }
   }
+
+  /// A stub for ssh. Only `vipctl apply` passes options, and needs an answer.
+  private static let ssh: String = #"""
+    [ "$1" != -T ] || exec /run/remote-shell/ssh "$@"
+    { echo "${1#*@}"; shift; echo "$*"; base64 -w 0; } >/run/remote
+    """#
 
   /// What the package's scripts do.
   private static let packageManager = """
