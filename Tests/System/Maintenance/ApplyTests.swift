@@ -49,7 +49,7 @@ struct ApplyTests {
     for node in cluster.testbed.nodes {
       #expect(try node.shell("cat \(Self.path)") == text, "\(node.name)", sourceLocation: place)
       #expect(try cluster.vipctl("reload", "--dry-run", on: node.name).status.isSuccess, sourceLocation: place)
-      #expect(try !node.shell("ls /run /run/rehearsal").contains(/staged|apply/), sourceLocation: place)
+      #expect(try !node.shell("ls /run /run/rehearsal").contains(/staged|previous|apply/), sourceLocation: place)
     }
   }
 
@@ -93,17 +93,20 @@ struct ApplyTests {
     }
   }
 
-  @Test("A run that was killed can be repeated")
+  @Test("A run that was killed can be repeated, and its successor can still roll back")
   func killed() async throws {
     try await withCluster { cluster in
-      try replaceReload(on: "n3", in: cluster, with: "touch /run/held; while [ -e /run/held ]; do sleep 0.1; done")
+      try replaceReload(on: "n1", in: cluster, with: "touch /run/held; while [ -e /run/held ]; do sleep 0.1; done")
       let first = try start(["--yes"], on: cluster["n2"])
-      try await eventually(within: .seconds(60), "n3 has the file") {
-        try cluster["n3"].shell("ls /run").contains("held")
+      try await eventually(within: .seconds(60), "n1 has the file") {
+        try cluster["n1"].shell("ls /run").contains("held")
       }
       try cluster["n2"].perform("kill -KILL $(cut -d ' ' -f 2 /run/vipd-apply.lock)")
       _ = try await first.wait()
-      try cluster["n3"].perform("rm /run/held")
+      try cluster["n1"].perform("rm /run/held")
+      try replaceReload(on: "n1", in: cluster, with: "reload; exit 255")
+      let failed = try apply("--yes", in: cluster)
+      #expect(failed.output.contains("n1 runs the old file") && !failed.output.contains("rollback failed"), "\(failed)")
       let second = try apply("--yes", in: cluster)
       #expect(second.status.isSuccess, "\(second)")
       try expect(Self.new, in: cluster)
@@ -121,6 +124,21 @@ struct ApplyTests {
       #expect(result.status == .exited(1) && result.output.contains(statement), "\(result)")
       #expect(try cluster["n2"].shell("cat \(Self.path)") == Self.new)
       for node in ["n1", "n2", "n3"] { #expect(try cluster.status(node).configuration.digest == digest, "\(node)") }
+    }
+  }
+
+  @Test("The holder is removed only if a node that stays can take over")
+  func removedHolder() async throws {
+    try await withCluster { cluster in
+      try cluster["n2"].write(Self.old.replacing(/.*name: n1.*\n/, with: ""), toRun: Self.draft)
+      for node in ["n2", "n3"] { try cluster.command("drain", on: node) }
+      try await cluster.awaitStatus(on: "n2", saying: "n2 and n3 are drained")
+      let refused = try apply("--yes", in: cluster)
+      #expect(refused.status == .exited(1) && refused.output.contains("no node of the new file is ready"), "\(refused)")
+      try expect(Self.old, in: cluster)
+      try cluster.command("resume", on: "n2")
+      #expect(try apply("--yes", in: cluster).status.isSuccess)
+      try await cluster.wait(until: "n2 has taken over") { cluster["n2"].holds(Cluster.address) }
     }
   }
 

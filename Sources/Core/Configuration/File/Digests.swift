@@ -8,7 +8,7 @@ import NetworkTypes
 
 extension ClusterFile {
   /// The 64-bit FNV-1a hash of `bytes`, in 16 hexadecimal digits.
-  static func digest(of bytes: some Sequence<UInt8>) -> String { bytes.fnv1aHash.hexadecimal }
+  public static func digest(of bytes: some Sequence<UInt8>) -> String { bytes.fnv1aHash.hexadecimal }
 }
 
 extension ClusterConfiguration {

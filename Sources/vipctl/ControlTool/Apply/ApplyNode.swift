@@ -39,6 +39,24 @@ struct ApplyNode: Sendable, Hashable {
     return nodes.sorted { $0.role < $1.role }
   }
 
+  /// Why clients would suffer from the removal of a holder; nil if each of its addresses has a successor that stays, and
+  /// is no worse.
+  static func obstacle(toRemoving nodes: [ApplyNode], from status: NodeStatus) -> String? {
+    let staying = status.nodes.filter { member in
+      member.isAlive && nodes.contains { $0.name == member.node && $0.stays }
+    }
+    let roles = staying.flatMap { $0.report?.roles ?? [] }
+    for address in status.summary.addresses {
+      guard let holder = nodes.first(where: { $0.role == .removed && address.holders.contains($0.name) }) else {
+        continue
+      }
+      let successors = roles.filter { $0.name == address.virtualRouter }
+      if successors.contains(where: { $0.fault == nil || address.state == .unhealthy }) { continue }
+      return "\(holder.name) holds \(address.title), and no node of the new file is ready to take over"
+    }
+    return nil
+  }
+
   /// What is left to do after the node has the new file; nil if nothing is.
   func remainingStep(at host: HostState, needsRestart: Bool, clusterHasKey: Bool) -> String? {
     let isRunning = host.status != nil

@@ -15,6 +15,8 @@ struct HostState: Sendable {
   /// The digest of the file that is in effect; nil if vipd is not running.
   var runningDigest: String? { status?.configuration.digest }
 
+  var isFileInEffect: Bool { runningDigest != nil && runningDigest == file.map(ClusterFile.digest) }
+
   func hasSameFiles(as other: HostState) -> Bool { file == other.file && runningDigest == other.runningDigest }
 
   /// Why `apply` cannot use this host as `node`; nil if it can.
@@ -39,7 +41,7 @@ struct HostState: Sendable {
       if digest == newDigest { return "the new file" }
       return digest == (before.runningDigest ?? before.parsedFile?.digest) ? "the old file" : "another file"
     }
-    let onDisk = parsedFile?.digest
+    let onDisk = file.map(ClusterFile.digest)
     guard let runningDigest else { return "has \(name(onDisk)), and vipd is not running" }
     if runningDigest == onDisk { return "has \(name(onDisk))" }
     return "runs \(name(runningDigest)), but has \(name(onDisk)) on disk, which a restart would apply"

@@ -62,23 +62,31 @@ struct NodeAccess: Sendable {
     guard let failure = try? JSON.decode(ControlFailure.self, from: output) else {
       return try JSON.decode(ReloadPlan.self, from: output)
     }
-    throw CommandFailure("\(failure)\nIf only a restart can make this change, copy the file to each node first.")
+    throw CommandFailure(failure.error)
   }
 
   /// Checks the staged file on a node where vipd does not run.
   func check() async throws { try await run(#"vipctl check "$file.staged" >&2"#) }
 
-  /// Replaces the cluster file, or the target of its link, with the staged file in one step.
+  /// Replaces the cluster file, or the target of its link, with the staged file in one step. The replaced file
+  /// is kept beside it, so that a later run can still roll back if this one is killed.
   func install() async throws {
     try await run(
       Self.locking + #"""
         umask 077; real=$(readlink -f "$file"); trap 'rm -f "$real.applying"' EXIT;
+        if [ -e "$real" ] && [ "$(cksum <"$real")" != "$(cksum <"$file.staged")" ];
+        then cp --preserve=all --remove-destination "$real" "$file.previous"; fi;
         cp --preserve=all --remove-destination "$file.staged" "$real.applying"; sync "$real.applying";
         mv "$real.applying" "$real"
         """#)
   }
 
   func reload(force: Bool) async throws { try await run(Self.locking + "vipctl reload" + (force ? " --force" : "")) }
+
+  /// The file that ``install()`` has last replaced; empty if there is none.
+  func previousFile() async throws -> [UInt8] { try await run(#"[ ! -e "$file.previous" ] || cat "$file.previous""#) }
+
+  func removePreviousFile() async throws { try await run(#"rm -f "$file.previous""#) }
 
   func removeFile() async throws { try await run(Self.locking + #"rm -f "$file""#) }
 

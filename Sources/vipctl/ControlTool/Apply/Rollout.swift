@@ -26,11 +26,18 @@ struct Rollout {
     } catch {
       console.say("\(error)\nRolling back.")
       for trial in touched.reversed() {
-        do { try await restore(trial) } catch { console.say("\(trial.node.name): the rollback failed: \(error)") }
+        do {
+          try await restore(trial)
+          if trial.before.isFileInEffect { try await trial.access.removePreviousFile() }
+        } catch {
+          console.say("\(trial.node.name): the rollback failed: \(error)")
+        }
       }
       for trial in trials { console.say("\(trial.node.name) \(await outcome(of: trial, touched: touched))") }
       throw CommandFailure("the file was not applied (see above; it is safe to run this command again)")
     }
+    // A leftover copy does no harm, and is as private as the file.
+    for trial in trials where !trial.hasForeignEdit { try? await trial.access.removePreviousFile() }
   }
 
   private var staying: [Trial] { trials.filter { $0.node.stays && $0.before.status != nil } }
@@ -94,8 +101,7 @@ struct Rollout {
   /// Restores what vipd ran, and what was on disk. The two differ if the admin has edited the node's file in place.
   /// The running file then comes from another node, and the edit is kept.
   private func restore(_ trial: Trial) async throws {
-    let running = trial.before.runningDigest
-    let copy = trials.first { running != nil && $0.before.parsedFile?.digest == running }?.before.file
+    let copy = trial.runningFile(among: trials)
     if let copy {
       try await put(copy, on: trial)
       do {
@@ -106,7 +112,7 @@ struct Rollout {
       }
     }
     if copy == nil || copy != trial.before.file { try await put(trial.before.file, on: trial) }
-    if running != nil, copy == nil { throw CommandFailure("no node has a copy of the file that it ran") }
+    if trial.before.status != nil, copy == nil { throw CommandFailure("no node has a copy of the file that it ran") }
   }
 
   private func put(_ file: [UInt8]?, on trial: Trial) async throws {

@@ -53,6 +53,9 @@ struct ApplyCommand: AsyncParsableCommand {
 
   func validate() throws {
     guard path.hasPrefix("/") else { throw ValidationError("--path must be absolute") }
+    guard !["\(path).staged", "\(path).previous"].contains(file.resolvingLinks) else {
+      throw ValidationError("\(file): apply overwrites this file (apply a copy of it)")
+    }
   }
 
   func run() async throws {
@@ -72,13 +75,16 @@ struct ApplyCommand: AsyncParsableCommand {
     access.origin = status.node
     let all = ApplyNode.all(running: status, onDisk: here.parsedFile?.configuration, new: cluster)
     let nodes = try select(from: all, origin: status.node)
+    if !force, let obstacle = ApplyNode.obstacle(toRemoving: all, from: status) {
+      throw CommandFailure("no node was changed: \(obstacle) (see `vipctl status`, or use --force)")
+    }
 
     let console = ApplyConsole()
     let results = await tryEverywhere(contents, on: nodes, through: access)
     let trials = nodes.compactMap { try? results[$0]?.get() }
     var failure: (any Error)?
     do {
-      try showPlan(nodes, results, on: console)
+      try showPlan(nodes, results, trials, on: console)
       if !dryRun { try await apply(trials, digest: outcome.digest, clusterHasKey: status.fingerprint != nil, console) }
     } catch {
       failure = error
@@ -115,7 +121,7 @@ struct ApplyCommand: AsyncParsableCommand {
 
   /// - Throws: `CommandFailure` if a node stands in the way.
   private func showPlan(
-    _ nodes: [ApplyNode], _ results: [ApplyNode: Result<Trial, any Error>], on console: ApplyConsole
+    _ nodes: [ApplyNode], _ results: [ApplyNode: Result<Trial, any Error>], _ trials: [Trial], on console: ApplyConsole
   )
     throws
   {
@@ -124,10 +130,11 @@ struct ApplyCommand: AsyncParsableCommand {
     for node in nodes {
       switch results[node] {
       case .success(let trial):
-        sections.append((node.name, trial.lines))
+        sections.append((node.name, trial.lines(among: trials)))
         if trial.plan?.verdict == .refused, !force { obstacles.append(node.name) }
-      case .failure(is Trial.Unreached) where node.role == .removed && !node.isAlive:
-        sections.append((node.name, ["is down, and keeps its old file (disable vipd there before it returns)"]))
+      case .failure(let error as Trial.Unreached) where node.role == .removed && !node.isAlive:
+        let outcome = "is down, and keeps its old file (disable vipd there before it returns)"
+        sections.append((node.name, [outcome] + printableLines("\(error)")))
       case .failure(let error):
         sections.append((node.name, printableLines("\(error)")))
         obstacles.append(node.name)
