@@ -9,37 +9,14 @@
   serial: 1
   any_errors_fatal: true
   vars:
-    old_status: "{{ before.stdout | default('{}', true) | from_json }}"
-    new_status: "{{ after.stdout | default('{}', true) | from_json }}"
-    # The hooks that fail now, and did not before. An error begins with `notify PROGRAM: `, `METHOD HOST: `, or a helper's name.
-    # The comparison ignores quoted output, and the quotation marks around HOST, which older versions lack.
-    # The repair of an outage changes roles, and so runs hooks that may have been broken all along. Those do not count.
-    broken_hooks: >-
-      {%- set name = '(?:^|; (?=notify |[A-Z]+ ))(.+?(?:: |$))' -%}
-      {%- set noise = '(?<![A-Z] )“.*?”|[“”]' -%}
-      {%- set is_repair = hostvars[ansible_play_hosts_all | first].was_critical -%}
-      {%- for new in new_status.hooks | default([]) -%}
-        {%- set old = old_status.hooks | default([]) | selectattr('virtual_router', '==', new.virtual_router) | first | default({}) -%}
-        {%- set is_excused = is_repair and old and old.role != new.role -%}
-        {%- set old_errors = [old.get('failure'), old.get('warning')] | select | join('; ') | regex_replace(noise, '') -%}
-        {%- set new_errors = [new.get('failure'), new.get('warning')] | select | join('; ') | regex_replace(noise, '') -%}
-        {%- for hook in new_errors | regex_findall(name) | unique if not is_excused -%}
-          {%- if new_errors.count(hook) > old_errors.count(hook) %} {{ hook.rstrip(': ') }} ({{ new.virtual_router }}){% endif -%}
-        {%- endfor -%}
-      {%- endfor -%}
+    settling_time: 2m
   tasks:
-    # This comes before an upgrade, whose restart makes vipd forget a failed script.
-    - name: Read the status, if vipd runs, once its hooks have a result
-      ansible.builtin.command: vipctl status --json
+    # A cluster that is new or degraded cannot become ready after each node, and the play may be its repair.
+    - name: Find out whether the cluster is ready
+      ansible.builtin.shell: vipctl status && vipctl wait --timeout 15s
       register: before
-      until: not old_status.hooks | default([]) | rejectattr('done') | rejectattr('failure', 'defined') | selectattr('since_seconds', '<', 60) | list
-      retries: 60
-      delay: 2
       changed_when: false
       failed_when: false
-
-    - name: Remember whether there is an outage
-      ansible.builtin.set_fact: {was_critical: "{{ old_status.summary.level | default('') == 'critical' }}"}
 
     - name: Copy the package
       ansible.builtin.copy: {src: "{{ package }}", dest: "/var/cache/{{ package | basename }}", mode: "0644"}
@@ -76,24 +53,15 @@
       when: not ansible_check_mode
       block:
         # Always reload, because an earlier play may have stopped between the copy and the reload.
-        - name: Reload, and fail if that breaks a health check
-          ansible.builtin.command: vipctl reload
+        - name: Reload, which refuses a file that makes things worse
+          ansible.builtin.command: vipctl reload --json
           register: reload
-          changed_when: "'no virtual router changed' not in reload.stdout"
-          failed_when: reload.rc != 0 or ' now fails' in reload.stdout
+          changed_when: reload.rc == 0 and (reload.stdout | from_json).verdict != "unchanged"
 
-        - name: Wait up to a minute for the hooks
-          ansible.builtin.command: vipctl status --json
+        - name: Wait until the next node may be changed
+          ansible.builtin.command: vipctl wait --timeout {{ settling_time }}
           when: before.rc == 0
-          register: after
-          until: broken_hooks is truthy or not new_status.hooks | default([]) | rejectattr('done') | selectattr('since_seconds', '<', 60) | list
-          retries: 60
-          delay: 2
           changed_when: false
-
-        - name: Fail if the change has broken a hook
-          ansible.builtin.fail: {msg: "These hooks now fail:{{ broken_hooks }}. See vipd's log."}
-          when: broken_hooks is truthy
 
       # Without the rollback, the next play would find no change on this node, and break the next one.
       rescue:
@@ -103,7 +71,7 @@
           diff: false
 
         - name: Apply the previous cluster file
-          ansible.builtin.command: vipctl reload
+          ansible.builtin.command: vipctl reload --force
           when: previous.content is defined
           changed_when: true
 

@@ -66,12 +66,12 @@ struct PlaybookTests {
         file.replacing("vrid: 12", with: "vrid: 12, notify: [{run: [/bin/false], retry: true}]")
       }
       let hook = try control.play(withFailingHook(changed))
-      #expect(!hook.status.isSuccess && hook.output.contains("now fail: notify /bin/false"), "\(hook.output)")
+      #expect(!hook.status.isSuccess && hook.output.contains("not ready after"), "\(hook.output)")
       for host in hosts { #expect(try host.must("cat", "/etc/vipd/vipd.yaml") == changed) }
 
       // The play repairs such files, also on a drained node. The cluster is CRITICAL until the last node has its file.
       try hosts[0].write(checking("/missing"), to: "/etc/vipd/vipd.yaml")
-      _ = try hosts[0].must("sh", "-c", "vipctl reload && vipctl drain")
+      _ = try hosts[0].must("sh", "-c", "vipctl reload --force && vipctl drain")
       try hosts[1].write(withFailingHook(changed), to: "/etc/vipd/vipd.yaml")
       _ = try hosts[1].must("vipctl", "reload")
       let repair = try control.play(checking("/etc/passwd"))
@@ -109,7 +109,8 @@ private struct ControlMachine {
       "ANSIBLE_GATHER_SUBSET": "min", "ANSIBLE_REMOTE_TMP": "/tmp/ansible",
     ]
     let arguments = [
-      "--inventory", "n1,n2", "--extra-vars", "package=\(try Packages.find(".deb"))", "\(directory)/playbook.yml",
+      "--inventory", "n1,n2", "--extra-vars", "package=\(try Packages.find(".deb")) settling_time=30s",
+      "\(directory)/playbook.yml",
     ]
     // Outside of the node's other namespaces, from which the hosts' processes cannot be seen.
     return try node.living().start("ansible-playbook", arguments, environment: settings, onlyNetwork: true).result()
