@@ -26,6 +26,8 @@ public struct ReloadPlan: Codable, Sendable, Hashable {
   public var verdict: Verdict = .accepted
   /// What differs from the file in effect, one phrase each.
   public var changes: [String] = []
+  /// The keys that differ, with their values unless those may be a secret. Only a dry run has them.
+  public var settings: [String] = []
   public var checks: [Check] = []
   /// The moves of addresses that the file causes once all nodes have it, one phrase each.
   public var moves: [String] = []
@@ -39,7 +41,7 @@ public struct ReloadPlan: Codable, Sendable, Hashable {
   public init(node: String) { self.node = node }
 
   enum CodingKeys: String, CodingKey {
-    case node, verdict, changes, checks, moves, refusals, warnings
+    case node, verdict, changes, settings, checks, moves, refusals, warnings
     case needsRestart = "needs_restart"
   }
 
@@ -48,6 +50,6 @@ public struct ReloadPlan: Codable, Sendable, Hashable {
     guard verdict != .unchanged else { return ["a reload would change nothing"] }
     let outcomes = checks.map(\.text) + (moves.isEmpty ? ["no address would move"] : moves)
     let label = verdict == .refused ? "refused" : "forced"
-    return changes + outcomes.filter { !refusals.contains($0) } + refusals.map { "\(label): \($0)" }
+    return changes + settings + outcomes.filter { !refusals.contains($0) } + refusals.map { "\(label): \($0)" }
   }
 }

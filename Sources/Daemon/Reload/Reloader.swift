@@ -124,9 +124,12 @@ final class Reloader {
     if case .unreadable(let problems) = await source.diskState(since: accepted) {
       throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
     }
-    let plan = try await trial(of: source.load(isStaged: request.isStaged), request)
+    let loaded = try await source.load(isStaged: request.isStaged)
+    let plan = try await trial(of: loaded, request)
     guard plan.verdict == .unchanged else {
-      throw ControlFailure("\(source.path), a key, or a password was changed, and has not been reloaded", plan: plan)
+      let subject = loaded.digest == digest ? "a key or a password" : source.path
+      let outlook = plan.verdict == .refused ? "a reload would refuse it" : "`vipctl reload` would apply it"
+      throw ControlFailure("\(subject) was changed, and has not been reloaded (\(outlook))", plan: plan)
     }
     return ControlConfirmation("a reload would change nothing", plan: plan)
   }
@@ -151,6 +154,7 @@ final class Reloader {
     var plan = ReloadPlan(node: context.name.rawValue)
     plan.changes = loaded.changes(since: accepted, on: context.name)
     plan.changes += [absence(in: file)?.sentence, pendingRestart(for: file)?.text].compactMap(\.self)
+    if request.isDryRun { plan.settings = file.settingChanges(since: accepted.cluster) }
     plan.checks = checks.map(\.result)
     plan.refusals = takenAddresses + checks.filter(\.makesThingsWorse).map(\.result.text)
     plan.needsRestart = pendingRestart(for: file) != nil

@@ -57,7 +57,7 @@ struct ReloadTrialTests {
       var file = ClusterFile(trackers: ["app": "script: [/bin/true]"], more: ["preempt: true"])
       try cluster.write(file)
       let harmless = try cluster.vipctl("reload", "--dry-run", on: "n2")
-      #expect(harmless.output.contains("ingress changed\ntracker app passes\nno address would move\n"))
+      #expect(harmless.output.contains("ingress: track default → [app]\ntracker app passes\nno address would move\n"))
 
       try cluster.write(Self.failing)
       let refused = try cluster.plan(on: "n1", exitCode: 1)
@@ -69,8 +69,13 @@ struct ReloadTrialTests {
       try cluster.write(file)
       #expect(try cluster.plan(on: "n2", exitCode: 1).moves == [])
 
+      let newcomer = "nodes:\n  - {name: n0, address: 10.0.10.30, priority: 250}\n"
+      try cluster.write(text: ClusterFile().text(for: cluster.testbed.layout).replacing("nodes:\n", with: newcomer))
+      #expect(try cluster.plan(on: "n2", exitCode: 1).moves == ["ingress would move from n1 to n0"])
+
       file.routers[0].more = ["preempt: true"]
       try cluster.write(file)
+      #expect(try cluster.plan(on: "n1", exitCode: 1).settings.contains("node n1: priority 200 → 100"))
       for node in ["n1", "n2"] {
         #expect(try cluster.plan(on: node, exitCode: 1).moves == ["ingress would move from n1 to n2"])
         let status = try cluster.status(node)
@@ -103,6 +108,7 @@ struct ReloadTrialTests {
       try cluster["n1"].write(text, toRun: "rehearsal/vipd.yaml.staged")
       let result = try cluster.vipctl("reload", "--dry-run", "--staged", on: "n1")
       #expect(result.output.contains("refused: tracker app now fails: exit status 1"), "\(result.output)")
+      #expect(result.output.contains("tracker app: script changed"), "arguments may be secret")
       #expect(try cluster.vipctl("reload", "--staged", on: "n1").output.contains("only a dry run"))
 
       try cluster["n1"].perform("chown daemon /run/rehearsal/vipd.yaml.staged")

@@ -67,6 +67,13 @@ public struct MoveForecast {
       return own.priority > present.priority ? .possible(new.name, from: holder) : nil
     }
     let held = candidates.removeValue(forKey: holder)?.fitness ?? .absent
+    // A node that the file adds may take the addresses once it runs, but cannot be relied on.
+    let oldPeers = router.configuration.families.flatMap(\.peers).map(\.node)
+    for peer in family.peers where held.participates && !oldPeers.contains(peer.node) {
+      guard let priority = peer.healthyPriority else { continue }
+      let fitness = Fitness(priority, of: priority, failback: new.finalFailback)
+      candidates[peer.node] = Candidate(address: peer.address, fitness: fitness)
+    }
     let next = successor(of: held, among: Array(candidates.values))
     if let name = candidates.first(where: { $0.value == next })?.key {
       return .handover(new.name, from: holder, to: name, isForFault: holder == node.conditions.name && !own.isHealthy)

@@ -59,13 +59,13 @@ struct ApplyCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    guard yes || dryRun || isatty(STDIN_FILENO) == 1 else {
-      throw CommandFailure("there is no terminal to ask on (add --yes, or --dry-run to see the plan)")
-    }
     let contents = try ClusterFile.bytes(ofFileAt: file)
     let outcome = ClusterFile.parse(bytes: contents, fileName: file)
     let cluster = try outcome.get()
     for warning in outcome.diagnostics { Terminal.report(warning.description) }
+    guard yes || dryRun || isatty(STDIN_FILENO) == 1 else {
+      throw CommandFailure("there is no terminal to ask on (add --yes, or --dry-run to see the plan)")
+    }
 
     var access = NodeAccess(shell: RootShell(user: user, timeLimit: Self.stepTime + timeout.duration), path: path)
     let here = try await access.inspect()
@@ -99,7 +99,9 @@ struct ApplyCommand: AsyncParsableCommand {
 
   private func select(from nodes: [ApplyNode], origin: String) throws -> [ApplyNode] {
     let others = nodes.map(\.name).filter { $0 != origin }
-    if let name = skip.first(where: { !others.contains($0) }) { throw CommandFailure("--skip \(name): no such peer") }
+    if let name = skip.first(where: { !others.contains($0) }) {
+      throw CommandFailure("--skip \(name): the other nodes are \(others.sorted().inWords)")
+    }
     guard nodes.contains(where: { $0.name == origin }), nodes.contains(where: \.stays) else {
       throw CommandFailure("\(file): it keeps no node of this host's cluster (is it the right file, and host?)")
     }
@@ -133,10 +135,11 @@ struct ApplyCommand: AsyncParsableCommand {
         sections.append((node.name, trial.lines(among: trials)))
         if trial.plan?.verdict == .refused, !force { obstacles.append(node.name) }
       case .failure(let error as Trial.Unreached) where node.role == .removed && !node.isAlive:
-        let outcome = "is down, and keeps its old file (disable vipd there before it returns)"
+        let outcome = "is down, and keeps its old file (disable vipd there when it returns)"
         sections.append((node.name, [outcome] + printableLines("\(error)")))
       case .failure(let error):
-        sections.append((node.name, printableLines("\(error)")))
+        let advice = node.isAlive ? [] : ["if it is down, add `--skip \(node.name)`, and apply the file again later"]
+        sections.append((node.name, printableLines("\(error)") + advice))
         obstacles.append(node.name)
       case nil: break
       }
@@ -157,7 +160,7 @@ struct ApplyCommand: AsyncParsableCommand {
       try await Rollout(trials: trials, newDigest: digest, isForced: force, timeout: timeout.duration, console: console)
         .run()
     }
-    console.say("The file is on \(trials.map(\.node.name).sorted().inWords).")
+    console.say("The file is on \(trials.filter { $0.node.role != .removed }.map(\.node.name).sorted().inWords).")
     for trial in trials {
       let step = trial.node.remainingStep(
         at: trial.before, needsRestart: trial.plan?.needsRestart == true, clusterHasKey: clusterHasKey)

@@ -20,7 +20,7 @@ struct HistoryCommand: AsyncParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Show only the entries since then: a duration such as 30m or 48h, or a time in UTC such as 2026-03-01 or "
+      "Show only the entries since then: a duration such as 30m or 7d, or a time in UTC such as 2026-03-01 or "
         + "'2026-03-01 18:00'.", valueName: "when"))
   var since: PastTime?
 
@@ -55,6 +55,9 @@ struct HistoryCommand: AsyncParsableCommand {
       // Without this, an empty page would suggest that there was a standby all the time.
       let earlier = standbyChanges.filter { $0.time < begin }.latestByRouter
       let losses = status.summary.addresses.compactMap { earlier[$0.virtualRouter] }.filter { $0.hasStandby == false }
+      if since != nil, moves.isEmpty, losses.isEmpty, !json {
+        Terminal.report("no move, no outage, and no loss of a standby is recorded since then")
+      }
       for loss in losses.uniqued {
         Terminal.report("\(status.title(of: loss)) had already lost its standby at \(loss.time): \(loss.cause)")
       }
