@@ -135,7 +135,7 @@ let package = Package(
       [
         "Failover", "Connections", "Peers", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "ControlAPI",
         "Status", "HealthChecks", "LinuxNetwork", "Hooks", "HookScheduling", "Docker", "ConfigurationFiles", "CLibcap",
-        "AddressProbing", "CLinux", logging, systemPackage,
+        "AddressProbing", "Watches", "CLinux", logging, systemPackage,
       ]
         + support + nio, resources: [.embedInCode("Control/LivePage.html")]),
     program(
@@ -283,7 +283,8 @@ let firstTier: [Target] = [
   tests(
     "DaemonTests",
     [
-      "Daemon", "Failover", "Peers", "CLinux", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "ControlAPI",
+      "Daemon", "Watches", "Failover", "Peers", "CLinux", "ProblemTypes", "RouterTypes", "VRRP", "Configuration",
+      "ControlAPI",
       "ConfigurationFiles", "Status", "HealthChecks", "HookScheduling", logging, systemPackage,
     ]
       + support + nio,

@@ -11,6 +11,7 @@ import RouterTypes
 import Status
 import TextOutput
 import VRRP
+import Watches
 
 /// Puts the daemon's parts together, starts and stops them in order, and routes directives and commands to them.
 ///

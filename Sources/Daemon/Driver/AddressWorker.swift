@@ -8,6 +8,7 @@ import NetworkTypes
 import Synchronization
 import TextOutput
 import VRRP
+import Watches
 
 /// Runs the `Reconciler` on a separate thread, and reads the kernel's links and addresses there.
 ///

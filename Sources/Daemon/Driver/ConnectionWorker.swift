@@ -7,6 +7,7 @@ import NetworkTypes
 import Status
 import Synchronization
 import VRRP
+import Watches
 
 /// Connects `Connections`, which makes the decisions, with the kernel, on a thread of its own. If that thread fails or
 /// hangs, addresses move without their connections.

@@ -20,6 +20,7 @@ import RouterTypes
 import Status
 import TextOutput
 import VRRP
+import Watches
 
 /// Runs one ``Node``. Use it only on the VRRP thread.
 final class NodeDriver {

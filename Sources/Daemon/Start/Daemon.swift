@@ -9,6 +9,7 @@ import LinuxNetwork
 import Logging
 import NetworkTypes
 import Synchronization
+import Watches
 
 /// Why vipd cannot start with this configuration. A restart would not help.
 private struct ConfigurationFailure: Error {

@@ -6,6 +6,7 @@ import NetworkTypes
 import Synchronization
 import TestTraits
 import Testing
+import Watches
 
 @testable import Daemon
 

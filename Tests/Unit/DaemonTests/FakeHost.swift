@@ -11,6 +11,7 @@ import Repository
 import Synchronization
 import Testing
 import VRRP
+import Watches
 
 @testable import Daemon
 

@@ -7,6 +7,7 @@ import TestTraits
 import Testing
 import TextOutput
 import VRRP
+import Watches
 
 @testable import Daemon
 @testable import Failover

@@ -1,6 +1,6 @@
-// The event loop of the threads for VRRP, addresses, and connections: epoll for descriptors, one timerfd for the next
-// deadline, and one eventfd for work from other threads. A loop is also the executor of the actor on its thread, so the
-// compiler checks what runs there.
+// The event loop of the threads for VRRP, addresses, connections, and health checks: epoll for descriptors, one timerfd
+// for the next deadline, and one eventfd for work from other threads. A loop is also the executor of the actor on its
+// thread, so the compiler checks what runs there.
 //
 // It does not use SwiftNIO or Task.sleep, because it must watch netlink sockets, which NIO cannot, and because it
 // needs 2 system calls per timer instead of 14.
@@ -14,7 +14,7 @@ import SystemPackage
 import TextOutput
 
 /// A single-threaded event loop. It uses the thread that calls ``run()``.
-final class EpollLoop: SerialExecutor, TaskExecutor {
+public final class EpollLoop: SerialExecutor, TaskExecutor {
   private static let maxEventsPerRound = 64
 
   private let epoll: LoopDescriptor
@@ -46,7 +46,7 @@ final class EpollLoop: SerialExecutor, TaskExecutor {
     var isStopped = false
   }
 
-  init() throws(EpollLoopFailure) {
+  public init() throws(EpollLoopFailure) {
     epoll = try LoopDescriptor(epoll_create1(CInt(EPOLL_CLOEXEC)), "epoll_create1")
     wakeUp = try LoopDescriptor(eventfd(0, CInt(EFD_CLOEXEC | EFD_NONBLOCK)), "eventfd")
     // The boot clock includes time in suspend, so a deadline that passed during suspend is due on resume.
@@ -57,7 +57,7 @@ final class EpollLoop: SerialExecutor, TaskExecutor {
   }
 
   /// Runs until ``stop()``, on the calling thread.
-  func run() {
+  public func run() {
     local.isStopped = false
     shared.withLock { $0.thread = pthread_self() }
     var events = [epoll_event](repeating: epoll_event(), count: Self.maxEventsPerRound)
@@ -80,10 +80,10 @@ final class EpollLoop: SerialExecutor, TaskExecutor {
 
 extension EpollLoop {
   /// Makes ``run()`` return.
-  func stop() { local.isStopped = true }
+  public func stop() { local.isStopped = true }
 
   /// Stops permanently, and releases the handlers and all work. Work that never runs would retain the loop forever.
-  func close() {
+  public func close() {
     stop()
     local.handlers = [:]
     local.deadlineHandler = nil
@@ -94,21 +94,21 @@ extension EpollLoop {
   }
 
   /// Calls `handler` whenever `descriptor` is readable.
-  func watch(_ descriptor: CInt, handler: @escaping () -> Void) throws(EpollLoopFailure) {
+  public func watch(_ descriptor: CInt, handler: @escaping () -> Void) throws(EpollLoopFailure) {
     try add(descriptor, EPOLLIN.rawValue)
     local.handlers[descriptor] = handler
   }
 
-  func unwatch(_ descriptor: CInt) {
+  public func unwatch(_ descriptor: CInt) {
     epoll_ctl(epoll.number, EPOLL_CTL_DEL, descriptor, nil)
     local.handlers[descriptor] = nil
   }
 
   /// Calls `handler` when the deadline has come; see ``setDeadline(_:)``.
-  func onDeadline(_ handler: @escaping () -> Void) { local.deadlineHandler = handler }
+  public func onDeadline(_ handler: @escaping () -> Void) { local.deadlineHandler = handler }
 
   /// Sets the deadline, or removes it (nil). A deadline in the past is due immediately.
-  func setDeadline(_ deadline: Instant?) {
+  public func setDeadline(_ deadline: Instant?) {
     guard deadline != local.deadline else { return }
     local.deadline = deadline
     var setting = itimerspec()
@@ -150,16 +150,16 @@ extension EpollLoop {
 // MARK: - From any thread
 
 extension EpollLoop {
-  func enqueue(_ job: consuming ExecutorJob) { submit(.job(UnownedJob(job))) }
+  public func enqueue(_ job: consuming ExecutorJob) { submit(.job(UnownedJob(job))) }
 
   /// Runs `closure` on the loop's thread, after all earlier work.
-  func execute(_ closure: @escaping @Sendable () -> Void) { submit(.closure(closure)) }
+  public func execute(_ closure: @escaping @Sendable () -> Void) { submit(.closure(closure)) }
 
-  func checkIsolated() {
-    precondition(isOnLoop, "not on the VRRP thread")
+  public func checkIsolated() {
+    precondition(isOnLoop, "not on the loop's thread")
   }
 
-  func isIsolatingCurrentContext() -> Bool? { isOnLoop }
+  public func isIsolatingCurrentContext() -> Bool? { isOnLoop }
 
   /// Whether the caller is on the loop's thread. Before the loop runs, every thread counts as that.
   private var isOnLoop: Bool {
@@ -187,11 +187,11 @@ extension EpollLoop {
 }
 
 /// A system call that the loop needs has failed. vipd cannot run without it.
-struct EpollLoopFailure: Error, CustomStringConvertible {
+public struct EpollLoopFailure: Error, CustomStringConvertible {
   var operation: String
   var code: CInt
 
-  var description: String { "event loop: \(operation): \(systemError(code))" }
+  public var description: String { "event loop: \(operation): \(systemError(code))" }
 }
 
 /// A file descriptor that is closed with its owner.
