@@ -52,6 +52,7 @@ public final class Daemon: Sendable {
   /// - Returns: The process's exit status. Errors have those of sysexits(3), for the service manager.
   public func run() -> Int32 {
     clinux_report_crashes("vipd \(vipdVersion)")
+    clinux_release_relocations()
     return reportingFailure { try operate(try assemble()) }
   }
 

@@ -37,3 +37,10 @@ int clinux_open_process(pid_t process);
 
 /// pidfd_send_signal(2), for a descriptor of `clinux_open_process`.
 int clinux_signal_process(int descriptor, int signal);
+
+/// Unmaps the relocation tables of the program and its libraries, 2 MiB that nothing reads again. Call it before
+/// mlockall(2), which would keep them in memory.
+///
+/// Code that has run only at startup stays, because it shares its pages with the code of a failover. Those pages would
+/// no longer be locked, and a takeover could have to read 2 MiB from the disk.
+void clinux_release_relocations(void);
