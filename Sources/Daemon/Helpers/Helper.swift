@@ -12,6 +12,7 @@ import HookScheduling
 import Hooks
 import HostTools
 import NetworkTypes
+import Watches
 
 /// The main loop of a helper process: it receives jobs from vipd, runs them, and sends their results back.
 public struct Helper {
@@ -42,6 +43,7 @@ public struct Helper {
   public static func main(_ kind: HelperKind, source: ClusterSource) -> Int32 {
     _ = kind.name.withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
     clinux_report_crashes("\(kind.name) \(vipdVersion)")
+    clinux_release_relocations()
     var helper = Helper(kind, source: source, socket: STDIN_FILENO, keptFile: .inherited())
     do throws(ControlFailure) {
       try Privileges.drop(for: kind, dockerSockets: helper.definitions.dockerSockets)
@@ -127,24 +129,30 @@ extension Helper {
   }
 
   private mutating func start(_ job: Job, id: String, report: @escaping Report) throws(ControlFailure) {
+    let loop = CheckLoop.shared.executor
     switch job {
-    case .tracker(let digest, let wasUp, let mesh):
+    case .tracker(let digest, let wasUp, let mesh, let isQuiet):
       let tracker = try definitions.tracker(digest)
       let signal = RecheckSignal()
       recheckSignals[id] = signal
-      tasks[id] = Task {
-        await TrackerHost().run(tracker, wasUp: wasUp, mesh: mesh, recheck: signal) { report(.tracker($0)) }
+      // The other kinds read files in /proc, which may block.
+      tasks[id] = Task(executorPreference: tracker.kind.isPolled ? loop : nil) {
+        await TrackerHost().run(tracker, wasUp: wasUp, mesh: mesh, recheck: signal, isQuiet: isQuiet == true) {
+          report(.tracker($0))
+        }
       }
     case .recheck(let tracker): recheckSignals[tracker]?.raise()
     case .verify(let digest):
       let verifier = Verifier(try definitions.verification(digest))
-      tasks[id] = Task { await verifier.run(report: report) }
+      tasks[id] = Task(executorPreference: loop) { await verifier.run(report: report) }
     case .outageSurvey(let digest):
       let verifier = Verifier(try definitions.verification(digest))
-      tasks[id] = Task { await verifier.runOutageSurveys { report(.outageSurvey($0)) } }
+      tasks[id] = Task(executorPreference: loop) { await verifier.runOutageSurveys { report(.outageSurvey($0)) } }
     case .portSurvey(let digest, let liveNodes):
       let verifier = Verifier(try definitions.verification(digest))
-      tasks[id] = Task { await verifier.runPortSurveys(liveNodes: liveNodes ?? []) { report(.portSurvey($0)) } }
+      tasks[id] = Task(executorPreference: loop) {
+        await verifier.runPortSurveys(liveNodes: liveNodes ?? []) { report(.portSurvey($0)) }
+      }
     case .follow(let target):
       let runner = hooks.runner(for: id)
       let router = try definitions.virtualRouter(for: target, known: runner.router)

@@ -1,8 +1,10 @@
 import Configuration
 import HealthChecks
+import HostTools
 import LinuxNetwork
 import NetworkTypes
 import Status
+import Watches
 
 /// The helper's part of `verify`: connects to the virtual addresses once a second, unless this host has them.
 ///
@@ -13,6 +15,7 @@ import Status
 struct Verifier {
   private static let interval = ClusterConfiguration.Verification.interval
 
+  private let loop: CheckLoop = .shared
   private let port: UInt16
   private let probes: [OutsideProbe]
   private let candidates: [String: [IPAddress]]
@@ -33,45 +36,45 @@ struct Verifier {
   /// Reports each attempt, until the task is cancelled.
   func run(report: (Job.Result) -> Void) async {
     // Many addresses often lead to one service, which must not get all attempts at the same moment.
-    try? await Task.sleep(for: Self.interval * Double.random(in: 0..<1))
+    await loop.sleep(until: .now() + Self.interval * Double.random(in: 0..<1))
     var hasFailed = false
     while !Task.isCancelled {
-      let next = ContinuousClock.now + Self.interval
+      let next = Instant.now() + Self.interval
       let result = await attemptAll(surveys: hasFailed && !candidates.isEmpty)
       hasFailed = result.attempt.isFailure
       if !Task.isCancelled {
         report(.attempt(result.attempt, outageSurvey: result.outageSurvey, failedAddresses: result.failedAddresses))
       }
-      try? await Task.sleep(until: next)
+      await loop.sleep(until: next)
     }
   }
 
   /// Calls `report` with the nodes that accept connections, once a second, until the task is cancelled.
   func runOutageSurveys(report: (OutageSurvey) -> Void) async {
     while !Task.isCancelled {
-      let next = ContinuousClock.now + Self.interval
+      let next = Instant.now() + Self.interval
       let result = await findOpenNodes()
       if !Task.isCancelled { report(result) }
-      try? await Task.sleep(until: next)
+      await loop.sleep(until: next)
     }
   }
 
   /// Reports a survey every ten seconds, until the task is cancelled. In between, only the live nodes that are closed are
   /// tried again, because an open one may limit the rate of connections.
   func runPortSurveys(liveNodes: [String], report: (PortSurvey) -> Void) async {
-    try? await Task.sleep(for: Self.interval * Double.random(in: 0..<1))
+    await loop.sleep(until: .now() + Self.interval * Double.random(in: 0..<1))
     while !Task.isCancelled {
-      let nextSurvey = ContinuousClock.now + PortSurvey.interval
-      var nextRetry = ContinuousClock.now + Self.interval
+      let nextSurvey = Instant.now() + PortSurvey.interval
+      var nextRetry = Instant.now() + Self.interval
       var survey = await surveyPorts().updated(liveNodes: liveNodes)
       while !Task.isCancelled {
         report(survey)
         guard let closed = survey.liveClosedNodes, nextRetry < nextSurvey else { break }
-        try? await Task.sleep(until: nextRetry)
-        nextRetry = .now + Self.interval
+        await loop.sleep(until: nextRetry)
+        nextRetry = .now() + Self.interval
         survey = survey.updated(with: await surveyPorts(only: closed), liveNodes: liveNodes)
       }
-      try? await Task.sleep(until: nextSurvey)
+      await loop.sleep(until: nextSurvey)
     }
   }
 

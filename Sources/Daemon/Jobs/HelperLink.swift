@@ -46,7 +46,7 @@ final class HelperLink: Sendable {
     /// The timeout, if a silent helper would hide a failure.
     var activeTimeout: Duration? {
       switch message.content {
-      case .tracker(_, wasUp: true, _): timeout ?? HelperWatch.maxResultAge
+      case .tracker(_, wasUp: true, _, _): timeout ?? HelperWatch.maxResultAge
       case .verify: timeout
       default: nil
       }

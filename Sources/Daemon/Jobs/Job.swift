@@ -22,7 +22,8 @@ enum Job: Codable, Sendable {
   /// - Parameters:
   ///   - wasUp: the state that an earlier helper has reported. `rise` and `fall` continue from there.
   ///   - mesh: the service in Swarm's routing mesh that the tracker checks, if any.
-  case tracker(digest: String, wasUp: Bool?, mesh: MeshService?)
+  ///   - isQuiet: whether results that only repeat the last ones may be left out.
+  case tracker(digest: String, wasUp: Bool?, mesh: MeshService?, isQuiet: Bool? = nil)
   /// Run the check of the tracker job with the given ID now. That job reports the result.
   case recheck(of: String)
   /// Connect to the addresses of a virtual router once a second.
@@ -78,8 +79,8 @@ enum Job: Codable, Sendable {
   /// The job that the next helper gets if the present helper ends after reporting `result`.
   func continued(after result: Result) -> Job {
     switch (self, result) {
-    case (.tracker(let digest, _, let mesh), .tracker(let report)):
-      return .tracker(digest: digest, wasUp: report.isUp, mesh: mesh)
+    case (.tracker(let digest, _, let mesh, let isQuiet), .tracker(let report)):
+      return .tracker(digest: digest, wasUp: report.isUp, mesh: mesh, isQuiet: isQuiet)
     case (.follow(var target), _):
       target.isDone = result.hookProgress?.isDone == true
       return .follow(target)

@@ -35,6 +35,9 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   /// An eventfd that interrupts the wait of ``receive(until:)`` when a message is queued.
   private let wakeUp = eventfd(0, CInt(EFD_CLOEXEC | EFD_NONBLOCK))
   private let queue = Mutex<[JobMessage<Sent>]>([])
+  /// For the thread that receives. The kernel provides only the pages that a packet has used.
+  private nonisolated(unsafe) let buffer: UnsafeMutableRawBufferPointer = .allocate(
+    byteCount: maxPacketSize, alignment: 1)
 
   /// - Parameter socket: of the type SOCK_SEQPACKET. It is closed with the channel.
   init(_ socket: CInt) { self.socket = socket }
@@ -45,6 +48,7 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   deinit {
     close(socket)
     close(wakeUp)
+    buffer.deallocate()
   }
 
   /// Queues a message, in place of a waiting one of the same job. The thread in ``receive(until:)`` encodes and sends
@@ -93,9 +97,7 @@ final class JobChannel<Sent: Codable & Sendable, Received: Codable & Sendable>: 
   }
 
   private func read() -> Reception {
-    let bytes = [UInt8](unsafeUninitializedCapacity: Self.maxPacketSize) { buffer, count in
-      count = max(0, recv(socket, buffer.baseAddress, buffer.count, CInt(MSG_DONTWAIT)))
-    }
+    let bytes = buffer.prefix(max(0, recv(socket, buffer.baseAddress, buffer.count, CInt(MSG_DONTWAIT))))
     if bytes.isEmpty { return .closed }
     if bytes.count == 1 { return .heartbeat }
     if let message = try? JSON.decode(JobMessage<Received>.self, from: bytes) { return .message(message) }

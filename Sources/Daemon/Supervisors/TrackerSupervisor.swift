@@ -197,7 +197,9 @@ final class TrackerSupervisor {
     guard !tracker.isAssigned || service != tracker.mesh else { return tracker }
     if service?.name != tracker.mesh?.name { logMeshChange(of: check, to: service) }
 
-    let job = Job.tracker(digest: check.digest, wasUp: tracker.lastReport?.isUp, mesh: service)
+    // The debug log shows each result.
+    let isQuiet = context.reporter.logger.logLevel > .debug
+    let job = Job.tracker(digest: check.digest, wasUp: tracker.lastReport?.isUp, mesh: service, isQuiet: isQuiet)
     let receiver = context.driver.callback { (result: Job.Result) in
       if let report = TrackerReport(result, of: check) { self.receive(report, from: tracker.jobID) }
     }

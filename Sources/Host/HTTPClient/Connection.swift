@@ -108,9 +108,12 @@ extension ServiceEndpoint {
     let loop = group.next()
     // The operation, the timer, and a cancellation all try to complete this promise. The first one wins.
     let result = loop.makePromise(of: Value.self)
-    let timer = loop.scheduleTask(in: TimeAmount(timeout)) { result.fail(ConnectionFailure.timeout) }
-    defer { timer.cancel() }
-    loop.submit { try start(result) }.cascadeFailure(to: result)
+    loop.execute {
+      // Only here does the timer's cancellation spare the loop a needless wake-up.
+      let timer = loop.scheduleTask(in: TimeAmount(timeout)) { result.fail(ConnectionFailure.timeout) }
+      result.futureResult.whenComplete { _ in timer.cancel() }
+      do { try start(result) } catch { result.fail(error) }
+    }
     do {
       return try await withTaskCancellationHandler {
         try await result.futureResult.get()
@@ -131,9 +134,14 @@ extension ServiceEndpoint {
     let loop = Self.group.next()
     let bootstrap = ClientBootstrap(group: loop).resolver(HostLookup(loop: loop)).connectTimeout(TimeAmount(timeout))
       .channelInitializer { channel in channel.eventLoop.makeCompletedFuture { try prepare(channel) } }
-    return switch self {
-    case .unix(let path): bootstrap.connect(unixDomainSocketPath: path)
-    case .tcp(let host, let port): bootstrap.connect(host: host, port: Int(port))
+    switch self {
+    case .unix(let path): return bootstrap.connect(unixDomainSocketPath: path)
+    case .tcp(let host, let port):
+      // An IP address needs no race between the address families.
+      guard let address = try? SocketAddress(ipAddress: host, port: Int(port)) else {
+        return bootstrap.connect(host: host, port: Int(port))
+      }
+      return bootstrap.connect(to: address)
     }
   }
 }

@@ -36,7 +36,6 @@ struct HostLookup: Resolver, Sendable {
   }
 
   private func addresses(of host: String) -> Addresses {
-    if let address = try? SocketAddress(ipAddress: host, port: 0) { return loop.makeSucceededFuture([address]) }
     var newLookup: EventLoopPromise<[SocketAddress]>?
     let lookup = Self.open.withLock { open in
       if let lookup = open[host] { return lookup }

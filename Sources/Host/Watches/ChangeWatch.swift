@@ -86,7 +86,7 @@ public final class ChangeWatch: Sendable {
     while await descriptors.untilReadable([descriptor], or: deadline) {
       if readNotifications() { return }
       // Other files in the directory may change all the time.
-      await sleep(until: min(deadline, .now() + Self.minInterval))
+      await CheckLoop.shared.sleep(until: min(deadline, .now() + Self.minInterval))
     }
   }
 

@@ -10,7 +10,8 @@ public final class Run<Outcome: Sendable>: Sendable {
     var outcome: Outcome?
     /// The task that runs the operation; nil if the operation has its own thread.
     var task: Task<Void, Never>?
-    var waiter: AsyncStream<Never>.Continuation?
+    /// Sleeps until the timeout of the caller that waits, and is cancelled when there is an outcome.
+    var timer: Task<Void, Never>?
   }
   private let state = Mutex(State())
   private let started = Instant.now()
@@ -18,7 +19,7 @@ public final class Run<Outcome: Sendable>: Sendable {
   /// Creates a run whose operation is given later, with ``start(_:)``.
   public init() {}
 
-  /// Starts `body` in a new task.
+  /// Starts `body` in a new task, which must not block.
   public convenience init(_ body: @escaping @Sendable () async -> Outcome) {
     self.init()
     start(body)
@@ -33,7 +34,7 @@ public final class Run<Outcome: Sendable>: Sendable {
   /// Starts the operation of a run that was created without one.
   public func start(_ body: @escaping @Sendable () async -> Outcome) {
     // Not a child task: its parent would have to wait for it, even if it cannot be cancelled.
-    let task = Task { end(await body()) }
+    let task = Task(executorPreference: CheckLoop.shared.executor) { self.end(await body()) }
     state.withLock { $0.task = task }
   }
 
@@ -44,10 +45,11 @@ public final class Run<Outcome: Sendable>: Sendable {
   public func cancel() { state.withLock { $0.task }?.cancel() }
 
   private func end(_ outcome: Outcome) {
-    state.withLock { state in
+    let timer = state.withLock { state in
       state.outcome = outcome
-      state.waiter?.finish()
+      return state.timer
     }
+    timer?.cancel()
   }
 
   /// Returns when the operation has ended, at the timeout, or when the task is cancelled. Only one task can wait at a
@@ -57,18 +59,22 @@ public final class Run<Outcome: Sendable>: Sendable {
   ///
   /// - Returns: Nil if the operation continues.
   public func outcome(within timeout: Duration) async -> Outcome? {
-    let (end, waiter) = AsyncStream.makeStream(of: Never.self)
-    state.withLock { state in
-      state.waiter = waiter
-      if state.outcome != nil { waiter.finish() }
+    let end = SuspendingClock.now + timeout
+    let timer = Task(executorPreference: CheckLoop.shared.executor) {
+      while SuspendingClock.now < end, !Task.isCancelled {
+        await CheckLoop.shared.sleep(until: .now() + SuspendingClock.now.duration(to: end))
+      }
     }
-    let timer = Task {
-      try await Task.sleep(for: timeout, clock: .suspending)
-      waiter.finish()
+    let hasEnded = state.withLock { state in
+      state.timer = timer
+      return state.outcome != nil
     }
-    // The stream has no elements. The loop only waits until the stream is finished, or this task is cancelled.
-    for await _ in end {}
-    timer.cancel()
+    if hasEnded { timer.cancel() }
+    await withTaskCancellationHandler {
+      await timer.value
+    } onCancel: {
+      timer.cancel()
+    }
     // An outcome that arrived with the timeout counts: on a busy host, the timeout may be noticed late.
     return state.withLock { $0.outcome }
   }

@@ -35,7 +35,7 @@ struct HelperFormatTests {
     let jobs: [Job] = try contents(of: "jobs.jsonl")
     let summaries = jobs.map { job in
       switch job {
-      case .tracker(let digest, let wasUp, let mesh):
+      case .tracker(let digest, let wasUp, let mesh, _):
         "tracker \(digest) \(wasUp?.description ?? "-") \(mesh?.ports ?? [])"
       case .recheck(let id): "recheck \(id)"
       case .verify(let digest): "verify \(digest)"

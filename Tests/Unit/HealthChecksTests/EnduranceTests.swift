@@ -102,7 +102,7 @@ import Watches
           let kind: ClusterConfiguration.TrackerKind =
             index.isMultiple(of: 2) ? .process(.init(name: name)) : shell("exit \(index % 3)")
           group.addTask {
-            await TrackerHost(descriptors: PollWaiter.shared).run(tracker(kind)) { log.append($0) }
+            await TrackerHost(descriptors: CheckLoop.shared).run(tracker(kind)) { log.append($0) }
           }
         }
       }

@@ -2,13 +2,14 @@ import Glibc
 import HostTools
 import TestTraits
 import Testing
+import Watches
 
 @testable import HealthChecks
 
 /// One run of a hook: its arguments, environment, and input, its exit status, and its timeout.
 @Suite("Hook runs", .usesRealTime)
 struct HookRunTests {
-  private let host = TrackerHost(descriptors: PollWaiter.shared)
+  private let host = TrackerHost(descriptors: CheckLoop.shared)
 
   @Test("A hook gets its arguments, environment, and input")
   func input() async throws {

@@ -118,9 +118,9 @@ struct HostTrackerTests {
   func busyDirectory() async throws {
     final class CountingWaiter: DescriptorWaiting {
       let calls = Atomic(0)
-      func untilReadable(_ descriptor: CInt) async throws {
+      func wait(for descriptors: [CInt], until deadline: Instant?) async throws -> Bool {
         calls.add(1, ordering: .relaxed)
-        try await PollWaiter.shared.untilReadable(descriptor)
+        return try await CheckLoop.shared.wait(for: descriptors, until: deadline)
       }
     }
     let directory = try TemporaryDirectory()
@@ -171,7 +171,7 @@ struct HostTrackerTests {
         try? await Task.sleep(for: .milliseconds(10))
       }
     }
-    await probe.rest(until: Instant.now() + Duration.seconds(3600), PollWaiter.shared)
+    await probe.rest(until: Instant.now() + Duration.seconds(3600), CheckLoop.shared)
     writer.cancel()
     #expect(
       await probe.check() == CheckResult(.failure, "proxy@1.service is not running: its processes have exited"))

@@ -72,7 +72,7 @@ import Watches
     let start = ContinuousClock.now
     let task = Task {
       let tracker = processTracker("x", interval: .seconds(3600), fall: 3)
-      await TrackerHost(descriptors: PollWaiter.shared).run(RestlessProbe(checks: checks), tracker) { log.append($0) }
+      await TrackerHost(descriptors: CheckLoop.shared).run(RestlessProbe(checks: checks), tracker) { log.append($0) }
     }
     await eventually("ten checks") { checks.value.load(ordering: .relaxed) >= 10 }
     task.cancel()
@@ -95,7 +95,7 @@ import Watches
     let log = ReportLog()
     let hourly = tracker(shell("unused"), interval: .seconds(3600), timeout: .milliseconds(10), fall: fall)
     let task = Task {
-      await TrackerHost(descriptors: PollWaiter.shared).run(probe, hourly, wasUp: true, recheck: recheck) {
+      await TrackerHost(descriptors: CheckLoop.shared).run(probe, hourly, wasUp: true, recheck: recheck) {
         log.append($0)
       }
     }
@@ -103,6 +103,25 @@ import Watches
     await eventually("\(count) checks") { log.reports.count >= count }
     try await Task.sleep(for: .milliseconds(200))
     #expect(log.reports.count == count)
+  }
+
+  @Test("A quiet tracker leaves out repeated results, but neither a requested one nor a step toward `fall`")
+  func quiet() async throws {
+    let recheck = RecheckSignal()
+    let checks = Counter()
+    let probe = StubProbe {
+      let number = checks.value.add(1, ordering: .relaxed).newValue
+      if number == 19 { recheck.raise() }
+      return number >= 30 ? .failure : .success
+    }
+    let log = ReportLog()
+    let fast = tracker(shell("unused"), interval: .milliseconds(1), fall: 8)
+    let task = Task { await TrackerHost().run(probe, fast, recheck: recheck, isQuiet: true) { log.append($0) } }
+    defer { task.cancel() }
+    await log.wait(for: "it is down") { $0.isUp == false }
+    #expect(log.reports.count { $0.failures == 0 } < 20)
+    #expect(log.reports.contains { [19, 20].contains($0.successes) })
+    #expect(log.reports.map(\.failures).filter { (1...8).contains($0) } == Array(1...8))
   }
 
   @Test("A recheck that is requested during a check causes one more check")

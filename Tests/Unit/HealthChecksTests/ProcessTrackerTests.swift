@@ -193,7 +193,7 @@ import Watches
     let task = Task {
       let probe = ProcessProbe(.init(name: name), table: table)
       let tracker = processTracker(name, interval: .milliseconds(50))
-      await TrackerHost(descriptors: PollWaiter.shared).run(probe, tracker) { log.append($0) }
+      await TrackerHost(descriptors: CheckLoop.shared).run(probe, tracker) { log.append($0) }
     }
     await log.wait(for: "up") {
       $0.isUp == true && $0.detail.contains("its exit is detected late: /proc belongs to another PID namespace")

@@ -1,5 +1,6 @@
 import Glibc
 import HostTools
+import NetworkTypes
 import Synchronization
 import TestTraits
 import Testing
@@ -111,7 +112,7 @@ import Watches
   /// Runs the script once. A tracker would run it again immediately after a timeout.
   private func check(_ line: String, timeout: Duration) async -> CheckResult {
     var probe = ScriptProbe(
-      .shell(line), of: tracker(shell(line), timeout: timeout), TrackerHost(descriptors: PollWaiter.shared))
+      .shell(line), of: tracker(shell(line), timeout: timeout), TrackerHost(descriptors: CheckLoop.shared))
     let result = await probe.check()
     await probe.stop()
     return result
@@ -190,8 +191,9 @@ import Watches
   func runThatCannotBeKilled() async throws {
     final class StuckWaiter: DescriptorWaiting {
       let (released, release) = AsyncStream.makeStream(of: Never.self)
-      func untilReadable(_ descriptor: CInt) async throws {
+      func wait(for descriptors: [CInt], until deadline: Instant?) async throws -> Bool {
         await Task.detached { [released] in for await _ in released {} }.value
+        return false
       }
     }
     let waiter = StuckWaiter()
@@ -213,7 +215,7 @@ import Watches
   @Test("The check fails if vipd cannot wait for the script")
   func brokenEventLoop() async throws {
     struct Broken: DescriptorWaiting, Error {
-      func untilReadable(_ descriptor: CInt) async throws { throw self }
+      func wait(for descriptors: [CInt], until deadline: Instant?) async throws -> Bool { throw self }
     }
     let directory = try TemporaryDirectory()
     let line = "echo $$ >\(directory.path)/pid; sleep 1000"
@@ -305,7 +307,7 @@ import Watches
     let log = ReportLog()
     let task = Task {
       withUnsafeCurrentTask { $0?.cancel() }
-      await TrackerHost(descriptors: PollWaiter.shared).run(tracker(shell("true"))) { log.append($0) }
+      await TrackerHost(descriptors: CheckLoop.shared).run(tracker(shell("true"))) { log.append($0) }
     }
     await task.value
     #expect(log.reports.isEmpty)

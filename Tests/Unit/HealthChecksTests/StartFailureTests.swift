@@ -5,6 +5,7 @@ import Synchronization
 import TestTraits
 import Testing
 import TextOutput
+import Watches
 
 @testable import HealthChecks
 
@@ -110,7 +111,7 @@ import TextOutput
         group.addTask {
           let run = ScriptRun { run in
             await ScriptExecution(
-              script: Invocation(["/nowhere/check"]), descriptors: PollWaiter.shared, run: run,
+              script: Invocation(["/nowhere/check"]), descriptors: CheckLoop.shared, run: run,
               explain: { _, _ in
                 waiting.value.add(1, ordering: .relaxed)
                 let end = ContinuousClock.now + .seconds(30)

@@ -1,66 +1,15 @@
 import CLinux
 import Configuration
 import Glibc
+import NetworkTypes
 import Synchronization
 import Testing
 import TextOutput
-// Helpers for the tests of this module: a simple event loop, processes with unique names, scripts in temporary directories, and a
+// Helpers for the tests of this module: processes with unique names, scripts in temporary directories, and a
 // log of tracker reports that tests can wait for.
 import Watches
 
 @testable import HealthChecks
-
-/// An event loop with one thread and poll(2).
-final class PollWaiter: DescriptorWaiting {
-  static let shared = PollWaiter()
-
-  private struct Wait {
-    let descriptor: CInt
-    let continuation: CheckedContinuation<Void, any Error>
-  }
-  private struct State {
-    var waits: [UInt64: Wait] = [:]
-    var nextKey: UInt64 = 0
-  }
-  private let state = Mutex(State())
-  private let wakeUp = eventfd(0, CInt(EFD_CLOEXEC | EFD_NONBLOCK))
-
-  private init() { startThread { [unowned self] in while true { pollOnce() } } }
-
-  func untilReadable(_ descriptor: CInt) async throws {
-    let key = state.withLock { state in
-      state.nextKey += 1
-      return state.nextKey
-    }
-    try await withTaskCancellationHandler {
-      try await withCheckedThrowingContinuation { continuation in
-        let isCancelled = state.withLock { state in
-          if Task.isCancelled { return true }
-          state.waits[key] = Wait(descriptor: descriptor, continuation: continuation)
-          return false
-        }
-        if isCancelled { continuation.resume(throwing: CancellationError()) } else { wake() }
-      }
-    } onCancel: {
-      state.withLock { $0.waits.removeValue(forKey: key) }?.continuation.resume(throwing: CancellationError())
-      wake()
-    }
-  }
-
-  private func wake() { eventfd_write(wakeUp, 1) }
-
-  private func pollOnce() {
-    let waits = state.withLock { Array($0.waits) }
-    var entries = [pollfd(fd: wakeUp, events: Int16(POLLIN), revents: 0)]
-    entries += waits.map { pollfd(fd: $0.value.descriptor, events: Int16(POLLIN), revents: 0) }
-    poll(&entries, nfds_t(entries.count), -1)
-    var count: UInt64 = 0
-    eventfd_read(wakeUp, &count)
-    for (entry, wait) in zip(entries.dropFirst(), waits) where entry.revents != 0 {
-      state.withLock { $0.waits.removeValue(forKey: wait.key) }?.continuation.resume()
-    }
-  }
-}
 
 func startThread(_ body: @escaping @Sendable () -> Void) {
   final class Box { let body: @Sendable () -> Void; init(_ body: @escaping @Sendable () -> Void) { self.body = body } }
@@ -128,7 +77,7 @@ final class ReportLog: Sendable {
 /// Runs a tracker while `body` runs.
 func withTracker(
   _ tracker: ClusterConfiguration.Tracker, mesh: MeshService? = nil,
-  descriptors: any DescriptorWaiting = PollWaiter.shared,
+  descriptors: any DescriptorWaiting = CheckLoop.shared,
   _ body: (ReportLog) async throws -> Void
 ) async rethrows {
   let log = ReportLog()

@@ -37,13 +37,9 @@ final class OutputPipe: Sendable {
 
   /// Passes output to `run` until the task is canceled, and then once more for what is left in the pipe.
   func forward(to run: ScriptRun, waitingWith descriptors: any DescriptorWaiting) async {
-    do {
-      while !Task.isCancelled {
-        try await descriptors.untilReadable(readEnd.rawValue)
-        read(into: run)
-      }
-    } catch {
-      // Usually the script has ended. In any case, its exit status decides.
+    // If the pipe cannot be watched, the script's exit status still decides.
+    while !Task.isCancelled, (try? await descriptors.wait(for: [readEnd.rawValue], until: nil)) == true {
+      read(into: run)
     }
     read(into: run)
   }

@@ -132,7 +132,9 @@ struct ScriptExecution: Sendable {
       Self.hasStartedAny.store(true, ordering: .relaxed)
       claim.end()
       run.setStarted(pid: process.value)
-      let reader = Task { await pipe.forward(to: run, waitingWith: descriptors) }
+      let reader = Task(executorPreference: CheckLoop.shared.executor) {
+        await pipe.forward(to: run, waitingWith: descriptors)
+      }
       let waitFailure = await waitForExit(pidfd: process.processDescriptor)
       // Even if the script has ended, other processes of its group may still run. If there are none, this fails, which
       // is harmless.
@@ -152,10 +154,7 @@ struct ScriptExecution: Sendable {
   private func waitForExit(pidfd: CInt) async -> (any Error)? {
     guard pidfd >= 0 else { return Errno.tooManyOpenFiles }
     do {
-      try await descriptors.untilReadable(pidfd)
-      return nil
-    } catch is CancellationError {
-      // The run timed out, or the tracker was stopped.
+      _ = try await descriptors.wait(for: [pidfd], until: nil)
       return nil
     } catch {
       return error

@@ -1,6 +1,7 @@
 // Wakes a tracker before its interval is over, so that two nodes can compare results of the same moment.
 
 import Synchronization
+import Watches
 
 /// A request for an early check. A request that arrives during a check causes another one.
 public final class RecheckSignal: Sendable {
@@ -21,12 +22,12 @@ public final class RecheckSignal: Sendable {
     sleeper?.cancel()
   }
 
-  /// Discards the requests so far, because a check begins.
-  func clear() { state.withLock { $0.isRaised = false } }
+  /// Returns whether a check was requested, and discards the request, because a check begins.
+  func take() -> Bool { state.withLock { exchange(&$0.isRaised, with: false) } }
 
   /// Runs `rest`, and cancels it if a check is requested.
   func interrupting(_ rest: @escaping @Sendable () async -> Void) async {
-    let sleeper = Task { await rest() }
+    let sleeper = Task(executorPreference: CheckLoop.shared.executor) { await rest() }
     let isRaised = state.withLock { state in
       state.sleeper = sleeper
       return state.isRaised

@@ -23,7 +23,7 @@ public struct TrackerHost: Sendable {
   /// - Parameter helperUser: the user of check scripts that name none, if root runs them in place of vipd-checks. By
   ///   default, they run as this process's user.
   public init(helperUser: String? = nil) {
-    descriptors = DispatchWaiting()
+    descriptors = CheckLoop.shared
     self.helperUser = helperUser
   }
 
@@ -39,12 +39,14 @@ public struct TrackerHost: Sendable {
   ///   - wasUp: the earlier state, from which `rise` and `fall` count. With nil, the first check decides alone.
   ///   - mesh: the service in Swarm's routing mesh that the tracker checks, if any.
   ///   - recheck: triggers an early check.
+  ///   - isQuiet: whether a result that only repeats the last ones is reported just every few seconds.
   public func run(
     _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil, mesh: MeshService? = nil,
-    recheck: RecheckSignal = RecheckSignal(),
+    recheck: RecheckSignal = RecheckSignal(), isQuiet: Bool = false,
     report: @Sendable (TrackerReport) -> Void
   ) async {
-    await run(probe(for: tracker, wasUp: wasUp, mesh: mesh), tracker, wasUp: wasUp, recheck: recheck, report)
+    await run(
+      probe(for: tracker, wasUp: wasUp, mesh: mesh), tracker, wasUp: wasUp, recheck: recheck, isQuiet: isQuiet, report)
   }
 
   /// Runs the check once, for `vipctl doctor`. After a timeout, ``TrackerReport/isUp`` is nil.
@@ -74,14 +76,15 @@ public struct TrackerHost: Sendable {
 
   func run(
     _ probe: consuming some Probe, _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil,
-    recheck: RecheckSignal = RecheckSignal(),
+    recheck: RecheckSignal = RecheckSignal(), isQuiet: Bool = false,
     _ report: @Sendable (TrackerReport) -> Void
   ) async {
     var latest = TrackerReport(pending: tracker)
     latest.isUp = wasUp
     var nextCheck = Instant.now()
+    var reported = latest
     while !Task.isCancelled {
-      recheck.clear()
+      let isRequested = recheck.take()
       let start = Instant.now()
       let result = await probe.check()
       guard !Task.isCancelled else { break }
@@ -94,12 +97,15 @@ public struct TrackerHost: Sendable {
       } else {
         latest.update(with: result)
       }
-      report(latest)
+      if !isQuiet || isRequested || !latest.repeats(reported) {
+        report(latest)
+        reported = latest
+      }
       let end = Instant.now()
       let backoff = max(ChangeWatch.minInterval, start.duration(to: end) * Self.earlyCheckBackoffFactor)
       let resting = copy probe
       await recheck.interrupting { [nextCheck] in
-        if isEarly { await sleep(until: min(nextCheck, end + backoff)) }
+        if isEarly { await CheckLoop.shared.sleep(until: min(nextCheck, end + backoff)) }
         await resting.rest(until: nextCheck, descriptors)
       }
     }
@@ -134,7 +140,7 @@ extension Probe {
   var changes: ChangeWatch? { nil }
 
   func rest(until nextCheck: Instant, _ descriptors: any DescriptorWaiting) async {
-    guard let changes else { return await sleep(until: nextCheck) }
+    guard let changes else { return await CheckLoop.shared.sleep(until: nextCheck) }
     await changes.untilChange(or: nextCheck, descriptors)
   }
 

@@ -114,6 +114,11 @@ struct CheckResult: Sendable, Hashable {
 }
 
 extension TrackerReport {
+  /// How many results in a row are each reported, because an admin may be watching after a change.
+  private static let eagerChecks: Int = 5
+  /// How far the counters in vipd's status may lag behind.
+  private static let maxCounterAge: Duration = .seconds(5)
+
   /// Where the guide has a `location` for nginx that reaches the application.
   public static let loginAdvice: String = "see \"Check past a login\" in the guide HealthChecks.md"
 
@@ -143,6 +148,21 @@ extension TrackerReport {
 
   /// Whether the last check has timed out, and the one before it has not failed.
   var hasUnconfirmedTimeout: Bool { verdict == .timeout && failures == 1 }
+
+  /// Whether this report has nothing new for vipd but its counters, and those of `earlier` are recent enough.
+  func repeats(_ earlier: TrackerReport) -> Bool {
+    guard let begin = lastCheckBegin, let earlierBegin = earlier.lastCheckBegin else { return false }
+    // While `rise` or `fall` counts, the streak is that of the other state.
+    let streak = isUp == true ? successes : failures
+    guard streak > Self.eagerChecks, begin - earlierBegin < Self.maxCounterAge else { return false }
+    var updated = earlier
+    updated.lastCheckBegin = lastCheckBegin
+    updated.lastCheckDuration = lastCheckDuration
+    updated.successes = successes
+    updated.failures = failures
+    updated.checks = checks
+    return updated == self
+  }
 
   /// Whether a result differs from the last one that was counted.
   func contradicts(_ result: CheckResult) -> Bool { result.verdict != verdict }
