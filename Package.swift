@@ -293,7 +293,8 @@ let firstTier: [Target] = [
     "VipctlTests",
     [
       "vipctl", "ControlTool", "Doctor", "Configuration", "ControlAPI", "Status", "HTTPClient", "Daemon", "Docker",
-      "ProblemTypes", "RouterTypes", "VRRP", "LinuxNetwork", "ClusterSupport", "CLinux", logging,
+      "ProblemTypes", "RouterTypes", "VRRP", "LinuxNetwork", "ClusterSupport", "CLinux", logging, "Connections",
+      "HealthChecks",
     ]
       + support
       + nio),

@@ -9,12 +9,12 @@ public enum SmallFile {
   /// The limit for another program's configuration or script, in bytes.
   public static let maxTextSize = 1 << 20
 
-  /// The whole text of a file. Only for paths that vipd or its admin has chosen: it opens devices and pipes too, and
-  /// has no limit. Nil, with `errno`, if it cannot be read.
-  public static func text(_ path: String) -> String? {
+  /// The whole text of a file. Only for paths that vipd or its admin has chosen: it opens devices and pipes too. It
+  /// stops soon after `limit` bytes. Nil, with `errno`, if it cannot be read.
+  public static func text(_ path: String, limit: Int = .max) -> String? {
     guard let file = openForReading(path, options: .closeOnExec) else { return nil }
     defer { try? file.close() }
-    guard let bytes = settingErrno({ try file.readToEnd() }) else { return nil }
+    guard let bytes = settingErrno({ try file.readToEnd(limit: limit) }) else { return nil }
     return String(decoding: bytes, as: UTF8.self)
   }
 

@@ -31,9 +31,11 @@ public struct KeepalivedConversion: Sendable {
     let outcome = Merger(clusterName: cluster, givenAddresses: addresses, inspector: inspector, log: log).merge(hosts)
     // Several hosts may share a file, and its findings count once.
     let distinct = log.findings.uniqued
-    for severity in [KeepalivedFinding.Severity.note, .warning, .error] {
-      for finding in distinct where finding.severity == severity { add(finding) }
+    let ordered = [KeepalivedFinding.Severity.note, .warning, .error].flatMap { severity in
+      distinct.filter { $0.severity == severity }
     }
+    let byMessage = Dictionary(grouping: ordered, by: \.message)
+    findings = ordered.map(\.message).uniqued.compactMap { byMessage[$0] }.map(Self.merged)
     switch outcome {
     case .cluster(let merged):
       configuration = merged
@@ -52,13 +54,11 @@ public struct KeepalivedConversion: Sendable {
     return lines.map { "# \(printable(String($0)))\n" }.joined()
   }
 
-  /// Appends a finding, or merges it into an earlier one with the same message.
-  private mutating func add(_ finding: KeepalivedFinding) {
-    guard let index = findings.firstIndex(where: { $0.message == finding.message }) else {
-      findings.append(finding)
-      return
-    }
-    findings[index].subjects = (findings[index].subjects + finding.subjects).uniqued
-    findings[index].count += 1
+  /// The first of several findings with the same message, with the subjects of all.
+  private static func merged(_ findings: [KeepalivedFinding]) -> KeepalivedFinding {
+    var first = findings[0]
+    first.subjects = findings.flatMap(\.subjects).uniqued
+    first.count = findings.count
+    return first
   }
 }

@@ -140,7 +140,7 @@ struct KeepalivedStatementTests {
         "include nothing.conf",
         "k.conf:1: error: include nothing.conf: there is no such file (copy the host's whole /etc/keepalived)"
       ),
-      ("$A=x $A\n$A", "k.conf:2: error: a parameter refers to itself, or there are too many lines"),
+      ("$A=x $A\n$A", "k.conf:2: error: a parameter refers to itself, or a line needs 32 or more replacements"),
     ])
   func flaws(text: String, expected: String) {
     #expect(read(text).findings.first?.description == expected)

@@ -49,7 +49,26 @@ private struct ConfigurationSummary {
   let style: TextStyle
 
   var paragraphs: [String] {
-    [nodes] + cluster.virtualRouters.map(virtualRouter) + alerts + keepalivedLeftovers
+    [nodes] + virtualRouters + alerts + keepalivedLeftovers
+  }
+
+  /// A paragraph has a line for each tracker on each node, so a large cluster gets paragraphs only up to a limit.
+  private var virtualRouters: [String] {
+    var paragraphs: [String] = []
+    var size = 0
+    var remaining = cluster.virtualRouters[...]
+    while size < SizeLimits.summaryBytes, let router = remaining.popFirst() {
+      let paragraph = virtualRouter(router)
+      paragraphs.append(paragraph)
+      size += paragraph.utf8.count
+    }
+    guard !remaining.isEmpty else { return paragraphs }
+    let note = "without details, which `vipctl check --json` has:"
+    return paragraphs + [([note] + remaining.map(title)).joined(separator: "\n")]
+  }
+
+  private func title(of router: ClusterConfiguration.VirtualRouterEntry) -> String {
+    style("virtual router \(router.name)", .bold) + ": \(printable(addresses(of: router)))"
   }
 
   private var alerts: [String] {
@@ -100,7 +119,6 @@ private struct ConfigurationSummary {
 
   private func virtualRouter(_ router: ClusterConfiguration.VirtualRouterEntry) -> String {
     let cases = cluster.failoverCases(of: router)
-    let title = style("virtual router \(router.name)", .bold) + ": \(printable(addresses(of: router)))"
     var lines = [
       "  VRID \(router.advertisedVRID), advertised every \(router.interval)\(nonDefaultSettings(of: router))"
     ]
@@ -123,7 +141,7 @@ private struct ConfigurationSummary {
     for tracker in router.trackers {
       lines += effects(of: tracker, router.tracksPrimary ? [] : cases)
     }
-    return ([title] + (lines + demotionLines).map(printable)).joined(separator: "\n")
+    return ([title(of: router)] + (lines + demotionLines).map(printable)).joined(separator: "\n")
   }
 
   /// A note for each weight file, whose number on each node this summary cannot know.

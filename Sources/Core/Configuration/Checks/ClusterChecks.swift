@@ -9,9 +9,6 @@ import VRRP
 /// Runs all checks of a file. The checks of trackers, of `control`, and of conflicts between virtual routers are here;
 /// the others have their own types.
 struct ClusterChecks {
-  /// All alerts are delivered at the same time, and their scripts share a helper with the health checks.
-  private static let maxAlerts = 16
-
   /// The configuration as it was read: its lists have the same order as in `root`.
   private let cluster: ClusterConfiguration
   private let root: YAMLNode
@@ -55,14 +52,29 @@ struct ClusterChecks {
   /// Limits the length of the lists. A larger file is a mistake or an attack, and the checks would take long.
   private mutating func checkSize() {
     let limits = [
-      ("nodes", PriorityRules.maxNodes), ("trackers", PriorityRules.maxTrackers),
-      ("virtual_routers", PriorityRules.maxVirtualRouters), ("alerts", Self.maxAlerts),
+      ("nodes", SizeLimits.nodes), ("trackers", SizeLimits.trackers),
+      ("virtual_routers", SizeLimits.virtualRouters), ("alerts", SizeLimits.alerts),
     ]
-    for (key, limit) in limits {
-      let entries = root.entries(of: key)
-      guard entries.count > limit else { continue }
-      diagnostics.error("'\(key)' has \(entries.count) entries, but only \(limit) are allowed", at: entries[limit])
-    }
+    for (key, limit) in limits { checkLength(of: key, in: root, limit: limit) }
+    for node in root.entries(of: "nodes") { checkLength(of: "address", in: node, limit: SizeLimits.addressesOfNode) }
+    checkTotal(\.addresses.count, of: "addresses", limit: SizeLimits.virtualAddresses)
+    checkTotal(\.routes.count, of: "routes", limit: SizeLimits.routes)
+    checkTotal(\.notify.count, of: "notify", limit: SizeLimits.hooks)
+  }
+
+  private mutating func checkLength(of key: String, in parent: YAMLNode, limit: Int) {
+    let entries = parent.entries(of: key)
+    guard entries.count > limit else { return }
+    diagnostics.error("'\(key)' has \(entries.count) entries, but only \(limit) are allowed", at: entries[limit])
+  }
+
+  /// Limits a list over all virtual routers. The error points at the one that exceeds the limit.
+  private mutating func checkTotal(_ count: (ClusterConfiguration.VirtualRouterEntry) -> Int, of key: String, limit: Int) {
+    let owners = zip(cluster.virtualRouters, routerEntries).flatMap { repeatElement($1, count: count($0)) }
+    guard owners.count > limit else { return }
+    diagnostics.error(
+      "'\(key)' has \(owners.count) entries in all virtual routers together, but only \(limit) are allowed",
+      at: owners[limit][key]?.keyPosition)
   }
 
   // MARK: Trackers

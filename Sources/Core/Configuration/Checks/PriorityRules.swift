@@ -2,12 +2,6 @@ import VRRP
 
 /// Priorities and weights that the cluster file leaves out, and the limits of those that it gives.
 enum PriorityRules {
-  /// Limits the work of the checks; no cluster has more nodes.
-  static let maxNodes = 32
-  /// Limits the work of the checks.
-  static let maxTrackers = 32
-  /// A file may have one virtual router for each VRID.
-  static let maxVirtualRouters = 255
   /// The valid weights: up to the largest difference between two priorities, which go from 1 to 254.
   static let weights = -253...253
   /// The number of default priorities: 250, 240, … 10.

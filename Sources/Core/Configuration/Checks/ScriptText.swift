@@ -35,29 +35,32 @@ public struct ScriptText: Sendable {
 
   /// The parts of a line between `;`, `&`, `&&`, and `||`, up to its comment.
   private static func pipelines(in line: Substring) -> [Substring] {
-    let pipelineOrComment = #/\s*[#].*|\|\||(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|>&|\S[#]|\|(?!\|)|[^;&|#])+/#
-    return line.matches(of: pipelineOrComment).map(\.output).filter { $0.prefixMatch(of: /\s*#/) == nil }
+    return line.matches(of: pipelineOrComment).map(\.output).filter { !$0.drop(while: \.isWhitespace).hasPrefix("#") }
   }
 
   /// The parts of a pipeline that can do something. If it only prints a message, those are its command substitutions.
   private static func code(in pipeline: Substring) -> [Substring] {
-    let commands = pipeline.matches(of: #/(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^|])+/#).map(\.output)
-    let printer =
-      #/\s*(?:(?:then|else|do|[{(]|\S+\))\s+)*(?:[\w/]*/)?(?:echo|printf|log\w*|error\w*|die|tee|mailx?|wall)\s/#
+    let commands = pipeline.matches(of: commandInPipeline).map(\.output)
     let isMessage = commands.allSatisfy { $0.prefixMatch(of: printer) != nil }
-    return isMessage ? pipeline.matches(of: /\$\([^)]*|`[^`]*`?/).map(\.output) : [pipeline]
+    return isMessage ? pipeline.matches(of: commandSubstitution).map(\.output) : [pipeline]
   }
 
   /// Whether a word has keepalived's name. A path counts only if it stands for the daemon: its program, its init
   /// script, its unit, or its PID file. `/keepalived/` is a pattern of awk or sed, and any path may name the daemon
   /// to pkill or to Docker Compose.
   private static func mentionsKeepalived(_ code: Substring) -> Bool {
-    let command = code.lowercased().replacing("[k]", with: "k").replacing(#/>\s*[\w./-]+/#, with: "")
+    let command = code.lowercased().replacing("[k]", with: "k").replacing(redirection, with: "")
     let words = command.split { $0.isWhitespace || "<>(){}\"'`=|;&".contains($0) }
     let takesPatterns = words.contains { $0.hasSuffix("pkill") || $0.hasSuffix("compose") }
-    let pathOfDaemon = #/(?:^|init\.d|rc\.d|bin|service|sv)/keepalived/?$|[./](?:pid|service)$|run/keepalived\.?\*/#
     return words.contains { word in
       word.contains("keepalived") && (takesPatterns || !word.contains("/") || word.contains(pathOfDaemon))
     }
   }
 }
+
+private nonisolated(unsafe) let pipelineOrComment: Regex<Substring> = #/\s*[#].*|\|\||(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|>&|\S[#]|\|(?!\|)|[^;&|#])+/#
+private nonisolated(unsafe) let printer: Regex<Substring> = #/\s*(?:(?:then|else|do|[{(]|\S+\))\s+)*(?:[\w/]*/)?(?:echo|printf|log\w*|error\w*|die|tee|mailx?|wall)\s/#
+private nonisolated(unsafe) let pathOfDaemon: Regex<Substring> = #/(?:^|init\.d|rc\.d|bin|service|sv)/keepalived/?$|[./](?:pid|service)$|run/keepalived\.?\*/#
+private nonisolated(unsafe) let commandInPipeline: Regex<Substring> = #/(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^|])+/#
+private nonisolated(unsafe) let commandSubstitution: Regex<Substring> = /\$\([^)]*|`[^`]*`?/
+private nonisolated(unsafe) let redirection: Regex<Substring> = #/>\s*[\w./-]+/#

@@ -7,6 +7,7 @@ import VRRP
 struct VirtualRouterChecks {
   /// An advertisement counts its addresses in one byte. RFC 9568 §5.2.5
   private static let maxAdvertisedAddresses = 255
+  private static let maxListedAddresses: Int = 4
 
   private let cluster: ClusterConfiguration
   private let router: ClusterConfiguration.VirtualRouterEntry
@@ -150,7 +151,9 @@ struct VirtualRouterChecks {
       guard !outside.isEmpty else { continue }
       let names = outside.map { node in
         let sameFamily = node.addresses.filter { $0.family == address.family }
-        return "\(node.name) (\(sameFamily.map(\.description).joined(separator: ", ")))"
+        let rest = sameFamily.count > Self.maxListedAddresses ? ", …" : ""
+        let listed = sameFamily.prefix(Self.maxListedAddresses).map(\.description)
+        return "\(node.name) (\(listed.joined(separator: ", "))\(rest))"
       }
       let hint =
         outside.count < participants.count

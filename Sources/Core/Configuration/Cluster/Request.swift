@@ -35,14 +35,16 @@ extension ClusterConfiguration {
 
     /// The template with each `${name}` replaced by `value(name)`.
     public static func fill(_ template: String, with value: (String) -> String) -> String {
-      template.replacing(/\$\{(\w+)\}/) { match in value(String(match.1)) }
+      template.replacing(placeholder) { match in value(String(match.1)) }
     }
 
     /// The names of the placeholders in the URL, the body, and the headers.
     var usedPlaceholders: [String] {
       ([url.target, body ?? ""] + headers.values.sorted()).flatMap { text in
-        text.matches(of: /\$\{(\w+)\}/).map { String($0.1) }
+        text.matches(of: placeholder).map { String($0.1) }
       }
     }
   }
 }
+
+private nonisolated(unsafe) let placeholder: Regex<(Substring, Substring)> = /\$\{(\w+)\}/

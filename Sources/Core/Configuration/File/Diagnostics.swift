@@ -13,13 +13,14 @@ struct Diagnostics: Error {
 
   var haveErrors: Bool { all.contains { $0.severity == .error } }
 
-  /// The warnings, and at most 100 errors. A few aliases can repeat one mistake thousands of times.
+  /// The first errors and the first warnings, and how many there are if some are left out.
   var limited: [Diagnostic] {
-    let maxErrors = 100
-    let errors = all.filter { $0.severity == .error }
-    guard errors.count > maxErrors else { return all }
-    let rest = Diagnostic(position: .start, message: "only \(maxErrors) of \(errors.count) errors are shown", hint: nil)
-    return [rest] + errors.prefix(maxErrors) + all.filter { $0.severity != .error }
+    [Diagnostic.Severity.error, .warning].flatMap { severity -> [Diagnostic] in
+      let found = all.filter { $0.severity == severity }
+      guard found.count > SizeLimits.diagnostics else { return found }
+      let message = "only \(SizeLimits.diagnostics) of \(found.count) \(severity.rawValue)s are shown"
+      return [Diagnostic(severity: severity, position: .start, message: message)] + found.prefix(SizeLimits.diagnostics)
+    }
   }
 
   mutating func add(_ other: Diagnostics) { all += other.all }

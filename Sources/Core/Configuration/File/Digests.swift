@@ -77,8 +77,10 @@ extension ClusterConfiguration.Verification {
 
 /// Hashes the lines of a definition, without the quotes around arguments that look like numbers or Booleans.
 private func digestOfDefinition(_ lines: [String]) -> String {
-  let text = lines.joined(separator: "\n").replacing(#/, "(?<word>[\w.-]+)"(?=[,\]])/#) { match in
+  let text = lines.joined(separator: "\n").replacing(quotedArgument) { match in
     String(match.word).looksLikeNumberOrBool ? ", \(match.word)" : String(match.0)
   }
   return ClusterFile.digest(of: text.utf8)
 }
+
+private nonisolated(unsafe) let quotedArgument: Regex<(Substring, word: Substring)> = #/, "(?<word>[\w.-]+)"(?=[,\]])/#

@@ -40,7 +40,7 @@ struct SecretSections {
       message.replace(text.quoted, with: Self.ellipsis)
     }
     var concealed = diagnostic
-    concealed.concealedMessage = message.replacing(#/(?<space>^| )(?<quotation>'.*?')(?=[ ,:;]|$)/#) { match in
+    concealed.concealedMessage = message.replacing(quotedText) { match in
       Self.ownWords.contains(String(match.quotation)) ? match.0 : match.space + Self.ellipsis
     }
     return concealed
@@ -74,3 +74,5 @@ struct SecretSections {
     }
   }
 }
+
+private nonisolated(unsafe) let quotedText: Regex<(Substring, space: Substring, quotation: Substring)> = #/(?<space>^| )(?<quotation>'.*?')(?=[ ,:;]|$)/#

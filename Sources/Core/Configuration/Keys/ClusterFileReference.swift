@@ -102,8 +102,7 @@ extension ClusterFileReference {
     "Lists": "A single address, name, or program without arguments needs no brackets.",
     "Empty values": "An optional key with no value, `null`, or `[]` counts as absent. For `nodes`, `when`, and "
       + "`signing`, only `null` does. `password` always needs a value.",
-    "Aliases": "Anchors, aliases, and merge keys (`<<`) work. All aliases together may expand to "
-      + "\(YAMLParser.maxAliasBytes >> 10) KiB.",
+    "Aliases": "Anchors, aliases, and merge keys (`<<`) work.",
     "Encoding": "UTF-8. Comments may also be in Latin-1 or GBK.",
     "Pasted text": "Typographic quotes, no-break spaces, and invisible characters are errors, except in quotes, block "
       + "scalars, and comments.",

@@ -170,7 +170,7 @@ extension ClusterConfiguration.Tracker {
     parse: { text in
       guard !text.contains(where: { $0 == "/" || $0.isWhitespace }) else { return nil }
       // `php8.2-fpm` has no type. `nginx.servce` has a wrong one.
-      let hasType = text.contains(/\.[A-Za-z]*$/)
+      let hasType = text.last { !$0.isASCII || !$0.isLetter } == "."
       guard hasType else { return text + ".service" }
       let hasProcesses = [".service", ".scope", ".slice"].contains { type in text.hasSuffix(type) && text != type }
       return hasProcesses ? text : nil

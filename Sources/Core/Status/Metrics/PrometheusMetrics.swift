@@ -219,7 +219,7 @@ public enum PrometheusMetrics {
     page.add("hooks_done", "Whether all hooks have completed for the current role.", all, value: \.isDone)
     let failed = MetricSeries(hooks.filter { $0.failure != nil }) { hook in
       // Remove the numbers: they may change with each attempt, and each change would start a new series.
-      let withoutNumbers = (hook.failure ?? "").replacing(/[0-9][0-9a-f:.-]{2,}[0-9a-f]/, with: "…")
+      let withoutNumbers = (hook.failure ?? "").replacing(numberOrAddress, with: "…")
       return ["virtual_router": hook.virtualRouter, "failure": withoutNumbers]
     }
     page.add(
@@ -248,3 +248,5 @@ public enum PrometheusMetrics {
       value: \.lastHeard)
   }
 }
+
+private nonisolated(unsafe) let numberOrAddress: Regex<Substring> = /[0-9][0-9a-f:.-]{2,}[0-9a-f]/

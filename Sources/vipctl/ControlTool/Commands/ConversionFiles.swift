@@ -86,7 +86,21 @@ final class ConversionFiles: Sendable {
     return !isBinary && !head.starts(with: "#!".utf8)
   }
 
-  // MARK: Included files
+  // MARK: Main files and included files
+
+  /// A host's keepalived.conf. It may come from the shell's pipe, but a named pipe might never get a writer.
+  func mainFile(at path: String) throws -> KeepalivedSource {
+    var status = stat()
+    let isNamedPipe = stat(path, &status) == 0 && status.st_mode & S_IFMT == S_IFIFO && !isRedirection(path)
+    guard !isNamedPipe else { throw CommandFailure("\(path): a named pipe (pass a file, or /dev/stdin)") }
+    let limit = SizeLimits.keepalivedBytes
+    guard let text = SmallFile.text(path, limit: limit) else { throw CommandFailure("\(path): \(systemError(errno))") }
+    guard text.utf8.count <= limit else { throw CommandFailure("\(path): larger than \(limit >> 20) MiB") }
+    if let problem = escape(of: path, fromCopyOf: path) { throw CommandFailure("\(path): \(problem)") }
+    return KeepalivedSource(file: path, text: text)
+  }
+
+  private func isRedirection(_ path: String) -> Bool { ["/dev/", "/proc/"].contains(where: path.hasPrefix) }
 
   /// The files that an `include` in `file` names.
   ///
@@ -112,9 +126,9 @@ final class ConversionFiles: Sendable {
   }
 
   /// What is wrong if a path leads out of the copy of a host's directory, and so to a file of this host.
-  func escape(of path: String, fromCopyOf main: String) -> String? {
+  private func escape(of path: String, fromCopyOf main: String) -> String? {
     // A pipe or a redirection, such as /dev/stdin, is in no copy.
-    guard !isOwn(main), !["/dev/", "/proc/"].contains(where: path.hasPrefix), let target = path.realPath
+    guard !isOwn(main), !isRedirection(path), let target = path.realPath
     else { return nil }
     let copy = resolvedDirectory(of: main).split(separator: "/")
     guard !target.split(separator: "/").starts(with: copy) else { return nil }
@@ -142,7 +156,7 @@ final class ConversionFiles: Sendable {
   private func copies(matching pattern: String, beside file: String, for include: String) -> [KeepalivedSource] {
     let copies = files(matching: escapedDirectory(of: file) + pattern)
     // The directory ends before the first wildcard, and before braces that have a slash inside.
-    let subdirectory = pattern.replacing(#/([*?\[]|\{[^}]*/).*/#, with: "").directoryPrefix ?? ""
+    let subdirectory = pattern.replacing(fromFirstWildcard, with: "").directoryPrefix ?? ""
     if copies.isEmpty, paths(matching: escapedDirectory(of: file) + subdirectory).isEmpty {
       let cure = "copy it from the host for `include \(include)`; if the host has none, an empty one will do"
       recordFailure(of: (file.directoryPrefix ?? "") + subdirectory, "no such directory (\(cure))")
@@ -165,12 +179,16 @@ final class ConversionFiles: Sendable {
   }
 
   private func escapedDirectory(of file: String) -> String {
-    (file.directoryPrefix ?? "./").replacing(#/[\\*?\[{}]/#) { "\\" + $0.output }
+    (file.directoryPrefix ?? "./").map { #"\*?[{}"#.contains($0) ? "\\\($0)" : "\($0)" }.joined()
   }
 
   private func files(matching pattern: String) -> [KeepalivedSource] {
     recordClosedDirectories(in: pattern)
+    var size = 0
     return paths(matching: pattern).compactMap { path in
+      // With either excess, the conversion is refused, so the other files need not be read.
+      let failureCount = includeFailures.withLock { $0.count }
+      guard size <= SizeLimits.keepalivedBytes, failureCount < SizeLimits.diagnostics else { return nil }
       guard let bytes = SmallFile.head(path, limit: SmallFile.maxTextSize + 1) else {
         let code = errno
         let isMatchedDirectory = code == EISDIR && path != pattern
@@ -181,6 +199,7 @@ final class ConversionFiles: Sendable {
         recordFailure(of: path, "larger than 1 MiB")
         return nil
       }
+      size += bytes.count
       var status = stat()
       if stat(path, &status) == 0, status.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH) != 0 {
         let cure = "leave it out of the copy; if it is not executable on its host, run `chmod a-x` on the copy"
@@ -213,3 +232,5 @@ final class ConversionFiles: Sendable {
 
   private func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 }
+
+private nonisolated(unsafe) let fromFirstWildcard: Regex<Substring> = #/(?:[*?\[]|\{[^}]*/).*/#

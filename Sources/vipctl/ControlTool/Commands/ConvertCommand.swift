@@ -2,7 +2,6 @@ import ArgumentParser
 import Configuration
 import Convert
 import Doctor
-import Glibc
 import HostTools
 import NetworkTypes
 import SystemPackage
@@ -47,6 +46,9 @@ struct ConvertCommand: ParsableCommand {
 
   func run() throws {
     let addresses = try givenAddresses()
+    guard files.count <= SizeLimits.nodes else {
+      throw CommandFailure("there are \(files.count) hosts, but only \(SizeLimits.nodes) are allowed")
+    }
     let inputs = ConversionFiles()
     var hosts: [KeepalivedHost] = []
     for argument in files { hosts.append(try host(argument, after: hosts, from: inputs)) }
@@ -96,9 +98,7 @@ struct ConvertCommand: ParsableCommand {
     let hasName = parts.count == 2 && !parts[0].contains("/")
     let path = hasName ? parts[1] : argument
     let givenName = hasName ? parts[0] : nil
-    guard let text = SmallFile.text(path) else { throw CommandFailure("\(path): \(systemError(errno))") }
-    if let problem = inputs.escape(of: path, fromCopyOf: path) { throw CommandFailure("\(path): \(problem)") }
-    let source = KeepalivedSource(file: path, text: text)
+    let source = try inputs.mainFile(at: path)
     let file = KeepalivedFile(reading: source, configurationID: givenName ?? "") { pattern, includingFile in
       inputs.includes(pattern, of: includingFile, main: path)
     }

@@ -18,7 +18,7 @@ struct ClusterDraft {
     let lines = cluster.fileText.split(separator: "\n")
     let outcome = ClusterFile.parse(text: cluster.fileText, fileName: "")
     for error in outcome.diagnostics where error.severity == .error {
-      let message = error.message.replacing(/\ \(first on line \d+\)/, with: "")
+      let message = error.message.replacing(firstLineRemark, with: "")
       let place = originOfLastLine(in: lines.prefix(error.line))
       log.error(message + " (correct it in keepalived's files, or in --address)", at: place)
     }
@@ -34,3 +34,5 @@ struct ClusterDraft {
     return place(of: tracker.name)
   }
 }
+
+private nonisolated(unsafe) let firstLineRemark: Regex<Substring> = /\ \(first on line \d+\)/

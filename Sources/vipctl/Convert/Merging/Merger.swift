@@ -56,9 +56,11 @@ struct Merger {
   private func read(_ files: [KeepalivedHost]) -> [SourceHost] {
     var hosts: [SourceHost] = []
     for host in files {
+      let start = log.findings.count
       let settings = KeepalivedReader(host.file, log: log).settings
       hosts.append(SourceHost(name: NodeName(cleaning: host.name, unlike: hosts.map(\.name)), settings: settings))
-      if settings.instances.isEmpty {
+      let isRefused = log.findings[start...].contains { $0.severity == .error }
+      if settings.instances.isEmpty, !isRefused {
         log.error(
           "there is no vrrp_instance, so there is nothing for vipd to do",
           at: KeepalivedPlace(file: host.file.path, line: 1))

@@ -27,7 +27,17 @@ struct NetworkConverter {
   func setNetwork(of entry: inout Entry) {
     let sources = sources(of: entry)
     setTransport(of: &entry, sources: sources)
-    for index in entry.addresses.indices { setInterface(ofAddressAt: index, in: &entry, sources: sources) }
+    let occurrences = router.members.map { Dictionary(grouping: $0.instance.allAddresses, by: \.ip) }
+    // A link-local address may occur several times, each time on another interface.
+    var earlierOccurrences: [InterfaceAddress: Int] = [:]
+    for (index, address) in entry.addresses.map(\.address).enumerated() {
+      let earlier = earlierOccurrences[address, default: 0]
+      earlierOccurrences[address] = earlier + 1
+      let names = zip(router.members, occurrences).map { member, byIP in
+        member.instance.realInterface(byIP[address.ip]?.dropFirst(earlier).first?.interface)
+      }
+      setInterface(ofAddressAt: index, in: &entry, names: names, sources: sources)
+    }
   }
 
   private func sources(of entry: Entry) -> Sources {
@@ -84,14 +94,9 @@ struct NetworkConverter {
   }
 
   /// Names the interface of a virtual address, unless vipd would choose that interface anyway.
-  private func setInterface(ofAddressAt index: Int, in entry: inout Entry, sources: Sources) {
+  /// - Parameter names: its interface on each member.
+  private func setInterface(ofAddressAt index: Int, in entry: inout Entry, names: [String?], sources: Sources) {
     let address = entry.addresses[index].address
-    // A link-local address may occur several times, each time on another interface.
-    let earlierOccurrences = entry.addresses[..<index].count { $0.address == address }
-    let names = router.members.map { member in
-      let occurrences = member.instance.allAddresses.filter { $0.ip == address.ip }
-      return member.instance.realInterface(occurrences.dropFirst(earlierOccurrences).first?.interface)
-    }
     let vrrpInterfaces = router.members.map(\.instance.interface)
     let isOnVRRPInterface = sources.matchKeepalived && address.family == entry.families[0] && names == vrrpInterfaces
     // Unless the file names the interface, vipd takes an address in another subnet for a typing error.

@@ -106,9 +106,9 @@ struct RouterConverter {
   }
 
   private func setLabels(of entry: inout Entry) {
+    let onAllHosts = Dictionary(grouping: router.members.flatMap(\.instance.allAddresses), by: \.ip)
     for (index, virtual) in entry.addresses.enumerated() {
-      let onAllHosts = router.members.flatMap(\.instance.allAddresses).filter { $0.ip == virtual.ip }
-      let labels = onAllHosts.compactMap(\.label)
+      let labels = onAllHosts[virtual.ip, default: []].compactMap(\.label)
       entry.addresses[index].label = labels.first
       guard Set(labels).count > 1 else { continue }
       log.note(

@@ -68,7 +68,7 @@ struct ScriptConverter {
         "a `process` tracker would notice a crash at once, but also each restart", about: script.name,
         at: script.place)
     }
-    let hasFailOption = words.contains { $0.prefixMatch(of: /--fail|-[a-zA-Z]*f/) != nil }
+    let hasFailOption = words.contains { $0.prefixMatch(of: failOption) != nil }
     if name == "curl", !hasFailOption {
       log.note(
         "curl without -f succeeds with any HTTP status (add it, or use an `http` tracker)", about: script.name,
@@ -110,7 +110,7 @@ struct ScriptConverter {
 
   /// Whether a script has a single `&` at the end of a command, as opposed to `&&`, `>&`, or `|&`.
   private static func startsBackgroundJob(_ text: String) -> Bool {
-    text.split(separator: "\n").contains { line in line.contains("&") && line.contains(#/[^&>|]&(\s|\)|$)/#) }
+    text.split(separator: "\n").contains { line in line.contains("&") && line.contains(backgroundOperator) }
   }
 
   // MARK: Commands and users
@@ -158,7 +158,7 @@ struct ScriptConverter {
     }
     // In a shell, a check such as `ps aux | grep nginx` finds itself, and always passes.
     let trial = purpose == .check ? "; then stop the service once, and confirm that the check fails" : ""
-    let startsWithShellSyntax = words[0].wholeMatch(of: #/if|exit|\[\[|!|[<(].*|[^/].*[/=].*/#) != nil
+    let startsWithShellSyntax = words[0].wholeMatch(of: shellCommandStart) != nil
     guard !startsWithShellSyntax else {
       let fix = Self.shellAdvice(for: command, shownAs: "…", purpose: purpose)
       log.error(
@@ -169,15 +169,10 @@ struct ScriptConverter {
     // The search skips the program, and the argument of `sh -c`, which a shell does read.
     var begin = 1
     if words[0].hasSuffix("sh"), let option = words.firstIndex(of: "-c") { begin = option + 2 }
-    // Matches an operator (`||`, `;`), a redirection (`2>…`), or a command substitution.
-    let syntax = /[&;]+|[|].*|[12&]?>.*|[`].*|[$][(].*/
-    guard let end = words.indices.dropFirst(begin).first(where: { words[$0].wholeMatch(of: syntax) != nil }) else {
+    guard let end = words.indices.dropFirst(begin).first(where: { words[$0].wholeMatch(of: shellSyntax) != nil }) else {
       return words
     }
     let rest = words[end...].joined(separator: " ")
-    // Discarded output, `&& exit 0`, and `|| exit 1` do not change whether the command succeeds.
-    let redundantSyntax = #/([12&]?>>? ?(/dev/null|&[12]) ?)*(&& exit 0 ?)?(\|\| exit [1-9]\d*)?/#
-    let onlyRedirections = #/([12&]?>>? ?[^ |;]+ ?)+/#
     if rest.wholeMatch(of: redundantSyntax) != nil {
       log.note(
         "left out: keepalived 2 uses no shell, and the program's exit status says the same", about: "'\(rest)'",
@@ -210,3 +205,12 @@ struct ScriptConverter {
     words[0].hasPrefix("/") ? words : ["/usr/bin/env"] + words
   }
 }
+
+private nonisolated(unsafe) let failOption: Regex<Substring> = /--fail|-[a-zA-Z]*f/
+private nonisolated(unsafe) let backgroundOperator: Regex<(Substring, Substring)> = #/[^&>|]&(\s|\)|$)/#
+private nonisolated(unsafe) let shellCommandStart: Regex<Substring> = #/if|exit|\[\[|!|[<(].*|[^/].*[/=].*/#
+/// Matches an operator (`||`, `;`), a redirection (`2>…`), or a command substitution.
+private nonisolated(unsafe) let shellSyntax: Regex<Substring> = /[&;]+|[|].*|[12&]?>.*|[`].*|[$][(].*/
+/// Discarded output, `&& exit 0`, and `|| exit 1` do not change whether the command succeeds.
+private nonisolated(unsafe) let redundantSyntax: Regex<(Substring, Substring?, Substring?, Substring?, Substring?)> = #/([12&]?>>? ?(/dev/null|&[12]) ?)*(&& exit 0 ?)?(\|\| exit [1-9]\d*)?/#
+private nonisolated(unsafe) let onlyRedirections: Regex<(Substring, Substring)> = #/([12&]?>>? ?[^ |;]+ ?)+/#

@@ -34,7 +34,7 @@ struct InstanceReader {
       log.error("vrrp_instance \(name) has no valid 'virtual_router_id'", at: statement.place)
       return nil
     }
-    let isFromNeutron = name.hasPrefix("VR_") && instance.interface?.wholeMatch(of: /ha-[0-9a-f]{8}-[0-9a-f]{2}/) != nil
+    let isFromNeutron = name.hasPrefix("VR_") && instance.interface?.wholeMatch(of: neutronInterface) != nil
     if isFromNeutron {
       log.error(
         "cannot be converted: OpenStack Neutron writes this file with its addresses and routes, and runs keepalived itself (leave it to Neutron)",
@@ -195,7 +195,7 @@ struct InstanceReader {
 
   private func key(_ line: KeepalivedStatement) -> SigningEntry.Source? {
     let text = line.arguments.dropFirst().first ?? ""
-    if let name = text.wholeMatch(of: #/file:\$\{_ENV CREDENTIALS_DIRECTORY\}/(.+)/#)?.output.1 {
+    if let name = text.wholeMatch(of: credentialPath)?.output.1 {
       log.warning(
         "copy its LoadCredential= line to vipd's unit (systemctl edit vipd)", about: String(name),
         at: line.place)
@@ -272,3 +272,6 @@ extension InterfaceAddress {
     self.init(IPAddress(text).map { "\(text)/\($0.family.addressBits)" } ?? text)
   }
 }
+
+private nonisolated(unsafe) let neutronInterface: Regex<Substring> = /ha-[0-9a-f]{8}-[0-9a-f]{2}/
+private nonisolated(unsafe) let credentialPath: Regex<(Substring, Substring)> = #/file:\$\{_ENV CREDENTIALS_DIRECTORY\}/(.+)/#

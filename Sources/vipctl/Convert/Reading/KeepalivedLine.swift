@@ -4,6 +4,7 @@
 // A condition limits a line to one host (`@host …`) or to all other hosts (`@^host …`). A parameter is defined with
 // `$NAME=VALUE`, and used as `$NAME`. A sequence (`~SEQ`, `~LST`) repeats a line.
 
+import Configuration
 import TextOutput
 
 /// The text of one file.
@@ -46,23 +47,26 @@ struct KeepalivedLineReader {
   private var continuedParameter: String?
   /// The files that are being read, the innermost last.
   private var includeStack: [String] = []
+  private var budget: ReadingBudget
 
-  /// Limits that stop parameters that contain themselves. They are far above what any configuration needs.
-  private static let maxLines = 100_000
-  private static let maxDepth = 32
+  /// Whether a limit has ended the reading, so that ``lines`` is incomplete.
+  var isCutShort: Bool { budget.isExhausted }
 
   init(configurationID: String, log: FindingLog, include: @escaping (String, String) -> [KeepalivedSource]) {
     self.configurationID = configurationID
     self.log = log
     self.include = include
+    budget = ReadingBudget(log: log)
     parameters = ["_INSTANCE": configurationID, "_HASH": "#", "_BANG": "!"]
   }
 
   mutating func read(_ source: KeepalivedSource) {
-    guard includeStack.count < Self.maxDepth, !includeStack.contains(source.file) else {
-      log.error("\(source.file) includes itself", at: KeepalivedPlace(file: source.file, line: 1))
+    let start = KeepalivedPlace(file: source.file, line: 1)
+    guard includeStack.count < SizeLimits.keepalivedDepth, !includeStack.contains(source.file) else {
+      log.error("\(source.file) includes itself", at: start)
       return
     }
+    guard budget.spend(bytes: source.text.utf8.count, at: start) else { return }
     includeStack.append(source.file)
     let outerDirectory = parameters["_PWD"]
     parameters["_PWD"] = String(source.file.directoryPrefix?.dropLast() ?? ".")
@@ -70,9 +74,13 @@ struct KeepalivedLineReader {
       includeStack.removeLast()
       parameters["_PWD"] = outerDirectory
     }
-    let physical = source.text.split(omittingEmptySubsequences: false) { $0 == "\n" || $0 == "\r\n" }
+    let physical = source.text.split(maxSplits: SizeLimits.keepalivedLines, omittingEmptySubsequences: false) {
+      $0 == "\n" || $0 == "\r\n"
+    }
     for (index, line) in physical.enumerated() {
-      preprocess(line, at: KeepalivedPlace(file: source.file, line: index + 1))
+      let place = KeepalivedPlace(file: source.file, line: index + 1)
+      guard budget.spend(lines: 1, at: place) else { return }
+      preprocess(line, at: place)
     }
     continuedParameter = nil
   }
@@ -84,12 +92,12 @@ struct KeepalivedLineReader {
     let wasInDefinition = continuedParameter != nil
     if let name = continuedParameter {
       // An empty line ends a definition, but a line with only a comment does not.
-      if line.isEmpty || !text.isEmpty { define(name, as: parameters[name, default: ""] + "\n" + text) }
+      if line.isEmpty || !text.isEmpty { append(text[...], toParameter: name) }
     } else {
       expand(text, at: place, depth: 0)
     }
     let commentEndsInBackslash = line.hasSuffix("\\") && !text.hasSuffix("\\")
-    if commentEndsInBackslash, wasInDefinition || text.contains(/^(@\S+\s+)?\$\w+=/) {
+    if commentEndsInBackslash, wasInDefinition || text.contains(definitionStart) {
       log.error(
         "only some versions of keepalived continue a parameter's definition after a comment (remove the comment)",
         at: place)
@@ -108,7 +116,13 @@ struct KeepalivedLineReader {
           + "(remove the line; to use those files, remove the quotes)", at: place)
       return true
     }
+    // Braces multiply: `{a,b}{c,d}` stands for four patterns.
+    let patternCount = pattern.split(separator: "{").reduce(1) { count, part in
+      min(count * (part.count { $0 == "," } + 1), SizeLimits.keepalivedIncludes + 1)
+    }
+    guard budget.spend(includes: patternCount, at: place) else { return true }
     let found = include(pattern, place.file)
+    guard budget.spend(includes: max(found.count - patternCount, 0), at: place) else { return true }
     for source in found { read(source) }
     guard found.isEmpty else { return true }
     // A wildcard without a match is only a warning, because a directory may well be empty.
@@ -120,10 +134,11 @@ struct KeepalivedLineReader {
 
   /// Evaluates conditions, definitions, sequences, and parameters until none is left.
   private mutating func expand(_ original: String, at place: KeepalivedPlace, depth: Int) {
-    guard depth < Self.maxDepth, lines.count < Self.maxLines else {
-      log.error("a parameter refers to itself, or there are too many lines", at: place)
+    guard depth < SizeLimits.keepalivedDepth else {
+      budget.refuse("a parameter refers to itself, or a line needs \(depth) or more replacements", at: place)
       return
     }
+    if depth > 0, !budget.spend(bytes: original.utf8.count, lines: 1, at: place) { return }
     var text = String(trimmed(original[...]))
     if text.hasPrefix("@") {
       guard let rest = textAfterCondition(text, at: place) else { return }
@@ -132,13 +147,14 @@ struct KeepalivedLineReader {
     if define(text) { return }
     if let sequence = KeepalivedSequence(text) {
       for values in sequence.values {
+        if budget.isExhausted { break }
         parameters.merge(zip(sequence.names, values)) { _, new in new }
         expand(sequence.rest, at: place, depth: depth + 1)
       }
       return
     }
     // A relative pattern starts in the including file's directory too, and is right wherever that file was copied.
-    text.replace(#/^(?<keyword>include[rmwba]?\s+)\$\{_PWD\}/+/#) { match in match.keyword }
+    if text.hasPrefix("include") { text.replace(includeFromOwnDirectory) { match in match.keyword } }
     let replaced = substituted(text)
     guard replaced == text else {
       for line in replaced.split(separator: "\n") { expand(String(line), at: place, depth: depth + 1) }
@@ -171,13 +187,16 @@ struct KeepalivedLineReader {
     guard text.hasPrefix("$") else { return false }
     let name = text.dropFirst().prefix { $0.isParameterCharacter }
     guard !name.isEmpty, name.endIndex < text.endIndex, text[name.endIndex] == "=" else { return false }
-    define(String(name), as: String(text[text.index(after: name.endIndex)...]))
+    parameters[String(name)] = ""
+    append(text[name.endIndex...].dropFirst(), toParameter: String(name))
     return true
   }
 
-  private mutating func define(_ name: String, as value: String) {
-    let isContinued = value.hasSuffix("\\")
-    parameters[name] = String(trimmed(value.dropLast(isContinued ? 1 : 0)))
+  private mutating func append(_ line: Substring, toParameter name: String) {
+    let isContinued = line.hasSuffix("\\")
+    let text = trimmed(line.dropLast(isContinued ? 1 : 0))
+    let separator = text.isEmpty || parameters[name] == "" ? "" : "\n"
+    parameters[name, default: ""] += separator + text
     continuedParameter = isContinued ? name : nil
   }
 
@@ -221,34 +240,59 @@ struct KeepalivedLineReader {
   }
 }
 
+/// Limits the work for one host. Includes, sequences, and parameters can make a few lines stand for billions.
+private struct ReadingBudget {
+  let log: FindingLog
+  private(set) var isExhausted: Bool = false
+  private var spent: (bytes: Int, lines: Int, includes: Int) = (0, 0, 0)
+
+  init(log: FindingLog) { self.log = log }
+
+  /// Returns whether reading may go on.
+  mutating func spend(bytes: Int = 0, lines: Int = 0, includes: Int = 0, at place: KeepalivedPlace) -> Bool {
+    spent = (spent.bytes + bytes, spent.lines + lines, spent.includes + includes)
+    let scope = "with its includes, parameters, and sequences, the configuration has more than"
+    if spent.bytes > SizeLimits.keepalivedBytes { refuse("\(scope) \(SizeLimits.keepalivedBytes >> 20) MiB", at: place) }
+    if spent.lines > SizeLimits.keepalivedLines { refuse("\(scope) \(SizeLimits.keepalivedLines) lines", at: place) }
+    if spent.includes > SizeLimits.keepalivedIncludes {
+      refuse("more than \(SizeLimits.keepalivedIncludes) files are included", at: place)
+    }
+    return !isExhausted
+  }
+
+  /// Ends the reading. Only the first cause is logged.
+  mutating func refuse(_ cause: String, at place: KeepalivedPlace) {
+    if !isExhausted { log.error(cause, at: place) }
+    isExhausted = true
+  }
+}
+
 /// Repeats a text for each number or value: `~SEQ(NAME, [START, [STEP,]] END) TEXT`, the same with `~SEQx` in
 /// hexadecimal, `~LST(NAME, VALUE, …) TEXT`, and `~LST({NAME, …}, {VALUE, …}, …) TEXT`.
 private struct KeepalivedSequence {
   var names: [String]
   /// The values of the parameters in `names`, for each repetition.
-  var values: [[String]]
+  var values: AnySequence<[String]>
   /// The text to repeat.
   var rest: String
 
-  private static let maxRepetitions = 10_000
-
   /// Parses a sequence. Nil if the text is not a valid one.
   init?(_ text: String) {
-    guard let (_, kind, inside, rest) = text.wholeMatch(of: /~(SEQx?|LST)\(([^)]*)\)(.*)/)?.output else { return nil }
+    guard text.hasPrefix("~"), let (_, kind, inside, rest) = text.wholeMatch(of: sequenceLine)?.output else { return nil }
     func list(_ text: Substring) -> [String] { text.split(separator: ",").map { String(trimmed($0)) } }
     let fields: [[String]]
     if trimmed(inside).hasPrefix("{") {
-      fields = inside.matches(of: /\{([^}]*)\}/).map { match in list(match.1) }
+      fields = inside.split(separator: "{", omittingEmptySubsequences: false).dropFirst().filter { $0.contains("}") }.map { field in list(field.prefix { $0 != "}" }) }
     } else {
       fields = list(inside).map { [$0] }
     }
     names = fields.first ?? []
-    values = Array(fields.dropFirst())
+    values = AnySequence(fields.dropFirst())
     self.rest = String(rest)
     guard kind != "LST" else { return }
-    guard let numbers = Self.numbers(from: values) else { return nil }
+    guard let numbers = Self.numbers(from: Array(values)) else { return nil }
     let radix = kind == "SEQ" ? 10 : 16
-    values = numbers.map { [String($0, radix: radix)] }
+    values = AnySequence(numbers.lazy.map { [String($0, radix: radix)] })
   }
 
   /// The numbers that the fields `[START, [STEP,]] END` stand for. Nil if the fields are invalid.
@@ -258,7 +302,7 @@ private struct KeepalivedSequence {
     let start = numbers.count > 1 ? numbers[0] : end.signum()
     let defaultStep = start <= end ? 1 : -1
     let step = numbers.count == 3 ? numbers[1] : defaultStep
-    guard step != 0, abs((end - start) / step) < maxRepetitions else { return nil }
+    guard step != 0 else { return nil }
     return stride(from: start, through: end, by: step)
   }
 
@@ -283,3 +327,7 @@ extension Character {
     return isLetter || isNumber || self == "_"
   }
 }
+
+private nonisolated(unsafe) let definitionStart: Regex<(Substring, Substring?)> = /^(@\S+\s+)?\$\w+=/
+private nonisolated(unsafe) let includeFromOwnDirectory: Regex<(Substring, keyword: Substring)> = #/^(?<keyword>include[rmwba]?\s+)\$\{_PWD\}/+/#
+private nonisolated(unsafe) let sequenceLine: Regex<(Substring, Substring, Substring, Substring)> = /~(SEQx?|LST)\(([^)]*)\)(.*)/

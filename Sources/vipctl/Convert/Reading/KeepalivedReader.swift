@@ -11,6 +11,20 @@ struct KeepalivedReader {
     settings = KeepalivedSettings(mainFile: file.path)
     self.log = log
     log.add(contentsOf: file.findings)
+    let blocks = file.statements.filter { $0.keyword.hasPrefix("vrrp_") || $0.keyword.hasPrefix("track_") }
+    let lists = blocks.flatMap(\.lines)
+    func entries(of keyword: String) -> [KeepalivedStatement] {
+      lists.filter { $0.keyword.hasPrefix(keyword) }.flatMap(\.lines)
+    }
+    let limits = [
+      ("virtual addresses", entries(of: "virtual_ipaddress"), SizeLimits.virtualAddresses),
+      ("routes", entries(of: "virtual_routes"), SizeLimits.routes),
+      ("instances, groups, and trackers", blocks, SizeLimits.keepalivedBlocks),
+    ]
+    for (noun, found, limit) in limits where found.count > limit {
+      log.error("there are \(found.count) \(noun), but only \(limit) are allowed", at: found[limit].place)
+      return
+    }
     for statement in file.statements { readTopLevel(statement) }
   }
 

@@ -1,5 +1,7 @@
 // keepalived.conf as a tree: a statement is a line of words, and may have a block of statements.
 
+import Configuration
+
 /// A keyword with its arguments and its block.
 public struct KeepalivedStatement: Sendable, Hashable {
   /// The keyword and its arguments. Never empty.
@@ -40,7 +42,7 @@ public struct KeepalivedFile: Sendable, Hashable {
     var reader = KeepalivedLineReader(configurationID: configurationID, log: log, include: include)
     reader.read(source)
     var builder = TreeBuilder(log: log)
-    for line in reader.lines { builder.read(line) }
+    for line in reader.lines where !reader.isCutShort { builder.read(line) }
     statements = builder.finish()
     findings = log.findings
     self.configurationID = configurationID
@@ -64,22 +66,35 @@ private struct TreeBuilder {
   var stack: [[KeepalivedStatement]] = [[]]
   let log: FindingLog
 
+  private var isTooDeep: Bool { open.count > SizeLimits.keepalivedDepth }
+
   mutating func read(_ line: KeepalivedLine) {
-    guard !line.text.contains(/^auth_pass\s+[^\s"]*(\{|\}\S)/) else {
+    let text = line.text
+    if text.hasPrefix("auth_pass"), text.starts(with: passwordWithBrace) {
       log.error("auth_pass: keepalived ends the password at the brace (remove it, and what follows)", at: line.place)
       return
     }
     // A brace ends a statement, except in double quotes. An undefined parameter stays a word.
-    for part in line.text.matches(of: /[{}]|(?:"[^"]*"?|\$\{[^}]*\}?|[^{}])+/) {
-      switch part.output {
-      case "{": openBlock(at: line.place)
-      case "}": closeBlock(at: line.place)
-      default: add(part.output, at: line.place)
+    var start = text.startIndex
+    var awaitedEnd: Character?
+    for (index, character) in zip(text.indices, text) where !isTooDeep {
+      if awaitedEnd != nil {
+        if character == awaitedEnd { awaitedEnd = nil }
+      } else if character == "\"" {
+        awaitedEnd = character
+      } else if text[index...].hasPrefix("${") {
+        awaitedEnd = "}"
+      } else if character == "{" || character == "}" {
+        add(text[start..<index], at: line.place)
+        start = text.index(after: index)
+        if character == "{" { openBlock(at: line.place) } else { closeBlock(at: line.place) }
       }
     }
+    if !isTooDeep { add(text[start...], at: line.place) }
   }
 
   mutating func finish() -> [KeepalivedStatement] {
+    guard !isTooDeep else { return [] }
     while let statement = open.last {
       log.warning("the block of '\(statement.keyword)' is not closed", at: statement.place)
       closeBlock(at: statement.place)
@@ -110,6 +125,7 @@ private struct TreeBuilder {
     }
     open.append(last)
     stack.append([])
+    if isTooDeep { log.error("blocks are nested more than \(SizeLimits.keepalivedDepth) levels deep", at: place) }
   }
 
   private mutating func closeBlock(at place: KeepalivedPlace) {
@@ -129,9 +145,24 @@ struct KeepalivedWords {
 
   /// Only double quotes mean something, and what they enclose is a word of its own.
   init(ofSetting text: Substring) {
-    for match in text.matches(of: /"(?<quoted>[^"]*)(?<end>")?|(?:\$\{[^}]*\}|[^" \t\r\u{b}\u{c}])+/) {
-      hasOpenQuote = match.quoted != nil && match.end == nil
-      if !hasOpenQuote { words.append(String(match.quoted ?? match.0)) }
+    let lastBrace = text.lastIndex(of: "}") ?? text.startIndex
+    var rest = text.drop(while: \.isKeepalivedSpace)
+    while !rest.isEmpty {
+      let start = rest.startIndex
+      if rest.first == "\"" {
+        let quoted = rest.dropFirst().prefix { $0 != "\"" }
+        hasOpenQuote = quoted.endIndex == text.endIndex
+        if !hasOpenQuote { words.append(String(quoted)) }
+        rest = rest[quoted.endIndex...].dropFirst()
+      } else {
+        while let next = rest.first, next != "\"", !next.isKeepalivedSpace {
+          // `${_ENV NAME}` is one word.
+          if rest.hasPrefix("${"), rest.startIndex < lastBrace { rest = rest.drop { $0 != "}" } }
+          rest = rest.dropFirst()
+        }
+        words.append(String(text[start..<rest.startIndex]))
+      }
+      rest = rest.drop(while: \.isKeepalivedSpace)
     }
   }
 
@@ -140,7 +171,7 @@ struct KeepalivedWords {
     var word: String?
     var quote: Character?
     var characters = text.makeIterator()
-    func append(_ text: String) { word = (word ?? "") + text }
+    func append(_ text: String) { word = (word.take() ?? "") + text }
     while let character = characters.next() {
       if character == "\\" {
         append(characters.next().map(Self.unescaped) ?? "\\")
@@ -170,3 +201,5 @@ struct KeepalivedWords {
     }
   }
 }
+
+private nonisolated(unsafe) let passwordWithBrace: Regex<(Substring, Substring)> = /^auth_pass\s+[^\s"]*(\{|\}\S)/

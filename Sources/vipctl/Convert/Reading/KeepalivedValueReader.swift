@@ -9,6 +9,8 @@ struct KeepalivedValueReader {
   /// The limits of the cluster file for the interval and the timeout of a check.
   private static let minSeconds = 0.01
   private static let maxSeconds = 3600.0
+  /// The search for a similar keyword is slow, and a file with so many findings has other problems than typing errors.
+  private static let maxFindingsWithSpellingHints: Int = 1000
 
   // MARK: Scripts and trackers
 
@@ -22,7 +24,6 @@ struct KeepalivedValueReader {
   /// Puts spaces around unquoted shell operators, so that ``ScriptConverter`` can tell `ps|grep a` from `pgrep 'a|b'`.
   /// A single `&` or `;` within a word is left alone, because URLs have them.
   private static func separatingShellOperators(in command: String) -> String {
-    let quotationOrOperator = #/\\.|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|(?<symbol>\|[|&]?|&&|;(?=\s))/#
     return command.replacing(quotationOrOperator) { match in
       guard let symbol = match.symbol else { return String(match.0) }
       return " \(symbol) "
@@ -152,6 +153,8 @@ struct KeepalivedValueReader {
 
   // MARK: Findings
 
+  private static let allKeywords: Set<String> = Set(KeepalivedKeywords.converted + KeepalivedKeywords.advice.keys)
+
   /// Reports the second use of a keyword that counts once in its block.
   func logRepeated(_ statement: KeepalivedStatement) {
     log.warning(
@@ -173,11 +176,10 @@ struct KeepalivedValueReader {
         at: statement.place)
       return
     }
-    logUnknown(
-      keyword, among: KeepalivedKeywords.converted + KeepalivedKeywords.advice.keys, in: block, at: statement.place)
+    logUnknown(keyword, among: Self.allKeywords, in: block, at: statement.place)
   }
 
-  func logUnknown(_ word: String, among known: [String], in block: String, at place: KeepalivedPlace) {
+  func logUnknown(_ word: String, among known: some Collection<String>, in block: String, at place: KeepalivedPlace) {
     var hint = ""
     if word.unicodeScalars.contains("\u{feff}") {
       hint = " (it has a byte order mark)"
@@ -185,7 +187,7 @@ struct KeepalivedValueReader {
       hint = " (it has a no-break space)"
     } else if known.contains(word) {
       hint = " (it belongs elsewhere)"
-    } else if let nearest = NearestWord.to(word, among: known.sorted()) {
+    } else if log.findings.count < Self.maxFindingsWithSpellingHints, let nearest = NearestWord.to(word, among: known.sorted()) {
       hint = " (did you mean '\(nearest)'?)"
     }
     log.warning("unknown in \(block), and ignored, as in keepalived\(hint)", about: word, at: place)
@@ -198,3 +200,5 @@ extension KeepalivedStatement {
   /// The value of a keyword whose argument is optional.
   var isOn: Bool { !["off", "false", "no"].contains(arguments.first) }
 }
+
+private nonisolated(unsafe) let quotationOrOperator: Regex<(Substring, symbol: Substring?)> = #/\\.|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|(?<symbol>\|[|&]?|&&|;(?=\s))/#

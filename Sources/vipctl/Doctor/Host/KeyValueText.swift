@@ -5,9 +5,11 @@ extension String {
   /// or empty.
   func value(of key: String) -> String? {
     split(separator: "\n").compactMap { line -> String? in
-      guard let (_, name, value) = line.wholeMatch(of: #/\s*([^=:]*?)\s*[=:]\s*(\S.*?)\s*/#)?.output, name == key
+      guard let (_, name, value) = line.wholeMatch(of: keyAndValue)?.output, name == key
       else { return nil }
       return value.hasPrefix("/") ? String(value) : value.lowercased()
     }.last
   }
 }
+
+private nonisolated(unsafe) let keyAndValue: Regex<(Substring, Substring, Substring)> = #/\s*([^=:]*?)\s*[=:]\s*(\S.*?)\s*/#

@@ -20,7 +20,7 @@ struct ServiceUnit {
   init(text: String, isComplete: Bool) {
     self.isComplete = isComplete
     let lines = text.replacing("\\\n", with: " ").split(separator: "\n")
-    settings = lines.compactMap { $0.wholeMatch(of: #/\s*(\w+)\s*=\s*(.*?)\s*/#) }.map { ($0.1, String($0.2)) }
+    settings = lines.compactMap { $0.wholeMatch(of: unitSetting) }.map { ($0.1, String($0.2)) }
   }
 
   /// Whether vipd starts as the user vipd, and cannot override the permissions of files.
@@ -92,3 +92,5 @@ struct ServiceUnit {
     return Array(all.split(separator: "", omittingEmptySubsequences: false).last ?? [])
   }
 }
+
+private nonisolated(unsafe) let unitSetting: Regex<(Substring, Substring, Substring)> = #/\s*(\w+)\s*=\s*(.*?)\s*/#
