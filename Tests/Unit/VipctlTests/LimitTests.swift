@@ -51,7 +51,7 @@ import Testing
   func fullFile() async throws {
     let run = try await run("cluster 10 2000 2000 4000 512 >c; vipctl check c")
     #expect(run.code == 0, "\(run.output.prefix(500))")
-    #expect(run.output.contains("warning: only 100 of 2000 warnings are shown"))
+    #expect(run.output.contains("warning: only 100 of the warnings are shown"))
     #expect(run.output.utf8.count < 200_000 && !run.output.contains("without details"))
   }
 
@@ -102,6 +102,9 @@ import Testing
       ("echo '~SEQ(N, 991) vrrp_script s$N' >>k", "1001 instances, groups, and trackers"),
       ("echo '~SEQ(A, 9999) ~SEQ(B, 9999) ~SEQ(C, 2000000000)' >>k", "more than 200000 lines"),
       (#"printf '$A=$A \\\n$A\n$A\n' >>k"#, "a parameter refers to itself"),
+      ("echo '~SEQ(N, 246) vrrp_instance s$N' >>k", "256 instances, but only 255"),
+      (#"printf 'vrrp_instance s {\nunicast_peer {\n~SEQ(N, 33) 10.0.0.$N\n}}' >>k"#, "33 peers"),
+      (#"printf 'vrrp_instance s {\ntrack_interface {\n~SEQ(N, 1001) e$N\n}}' >>k"#, "1001 tracked names"),
       ("yes 'a {' | head -n 100000 >k", "nested more than 32 levels"),
       ("for n in $(seq 30); do echo 'include i*' >i$n; done; echo 'include i*' >>k", "more than 5000 files"),
       ("echo include $(printf '{a,b}%.0s' $(seq 99)) >>k", "more than 5000 files"),

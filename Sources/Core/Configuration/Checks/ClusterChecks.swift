@@ -69,7 +69,9 @@ struct ClusterChecks {
   }
 
   /// Limits a list over all virtual routers. The error points at the one that exceeds the limit.
-  private mutating func checkTotal(_ count: (ClusterConfiguration.VirtualRouterEntry) -> Int, of key: String, limit: Int) {
+  private mutating func checkTotal(
+    _ count: (ClusterConfiguration.VirtualRouterEntry) -> Int, of key: String, limit: Int
+  ) {
     let owners = zip(cluster.virtualRouters, routerEntries).flatMap { repeatElement($1, count: count($0)) }
     guard owners.count > limit else { return }
     diagnostics.error(

@@ -49,7 +49,9 @@ public struct FailoverCase: Sendable, Hashable {
   /// A sentence about the first standby to which the tracker's weight can never move the addresses; nil if there is
   /// none. Each standby counts, because the better ones may be down.
   public func whyStuck(_ tracker: TrackerName) -> String? {
-    guard holder.base != .addressOwner, tracks(tracker), let standby = standbysOutOfReach(of: tracker).first else {
+    guard holder.base != .addressOwner, tracks(tracker),
+      let standby = standbysOutOfReach(of: tracker, among: standbys).first
+    else {
       return nil
     }
     let away = standbys.prefix { $0 != standby }.map(\.name)
@@ -76,11 +78,11 @@ public struct FailoverCase: Sendable, Hashable {
   /// not suffice without it.
   public func canMove(_ tracker: TrackerName) -> Bool {
     guard let next else { return false }
-    return !standbysOutOfReach(of: tracker).contains(next)
+    return standbysOutOfReach(of: tracker, among: [next]).isEmpty
   }
 
   /// The standbys for which the tracker's failure never decides whether they take over, the best first.
-  private func standbysOutOfReach(of tracker: TrackerName) -> [RankedNode] {
+  private func standbysOutOfReach(of tracker: TrackerName, among standbys: [RankedNode]) -> [RankedNode] {
     guard let remaining = priority(failed: [tracker]) else { return [] }
     let stillBehind = standbys.filter { $0.priority <= remaining }
     // Trackers do not change the priority of an address owner.

@@ -58,9 +58,12 @@ public struct ScriptText: Sendable {
   }
 }
 
-private nonisolated(unsafe) let pipelineOrComment: Regex<Substring> = #/\s*[#].*|\|\||(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|>&|\S[#]|\|(?!\|)|[^;&|#])+/#
-private nonisolated(unsafe) let printer: Regex<Substring> = #/\s*(?:(?:then|else|do|[{(]|\S+\))\s+)*(?:[\w/]*/)?(?:echo|printf|log\w*|error\w*|die|tee|mailx?|wall)\s/#
-private nonisolated(unsafe) let pathOfDaemon: Regex<Substring> = #/(?:^|init\.d|rc\.d|bin|service|sv)/keepalived/?$|[./](?:pid|service)$|run/keepalived\.?\*/#
+private nonisolated(unsafe) let pipelineOrComment: Regex<Substring> =
+  #/\s*[#].*|\|\||(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|>&|\S[#]|\|(?!\|)|[^;&|#])+/#
+private nonisolated(unsafe) let printer: Regex<Substring> =
+  #/\s*(?:(?:then|else|do|[{(]|\S+\))\s+)*(?:[\w/]*/)?(?:echo|printf|log\w*|error\w*|die|tee|mailx?|wall)\s/#
+private nonisolated(unsafe) let pathOfDaemon: Regex<Substring> =
+  #/(?:^|init\.d|rc\.d|bin|service|sv)/keepalived/?$|[./](?:pid|service)$|run/keepalived\.?\*/#
 private nonisolated(unsafe) let commandInPipeline: Regex<Substring> = #/(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^|])+/#
 private nonisolated(unsafe) let commandSubstitution: Regex<Substring> = /\$\([^)]*|`[^`]*`?/
 private nonisolated(unsafe) let redirection: Regex<Substring> = #/>\s*[\w./-]+/#

@@ -6,7 +6,7 @@ public enum SizeLimits {
   static let addressesOfNode: Int = 512
   static let trackers: Int = 32
   /// One for each VRID.
-  static let virtualRouters: Int = 255
+  public static let virtualRouters: Int = 255
   public static let virtualAddresses: Int = 2000
   public static let routes: Int = 2000
   static let hooks: Int = 4000

@@ -25,9 +25,9 @@ struct WeightChecks {
     suggestions = Dictionary(weights, uniquingKeysWith: min)
   }
 
-  /// All warnings, in the file's order of virtual routers.
-  var warnings: [Diagnostic] {
-    zip(cluster.virtualRouters, root.entries(of: "virtual_routers")).flatMap { router, yaml in
+  /// All warnings, in the file's order of virtual routers. They are costly, and computed only when they are read.
+  var warnings: some Sequence<Diagnostic> {
+    zip(cluster.virtualRouters, root.entries(of: "virtual_routers")).lazy.flatMap { router, yaml -> [Diagnostic] in
       let cases = cluster.failoverCases(of: router)
       let aboutRanking = [
         warningIfFailureOutranksDemotion(router, yaml, cases),

@@ -111,7 +111,7 @@ public enum ClusterFile {
     diagnostics.add(ClusterChecks.diagnostics(in: cluster, root: root, localOnly: localOnly))
     guard !diagnostics.haveErrors else { return nil }
     let resolved = cluster.resolved
-    diagnostics.all += WeightChecks(of: resolved, root).warnings
+    diagnostics.all += WeightChecks(of: resolved, root).warnings.prefix(SizeLimits.diagnostics + 1)
     return resolved
   }
 }

@@ -13,12 +13,14 @@ struct Diagnostics: Error {
 
   var haveErrors: Bool { all.contains { $0.severity == .error } }
 
-  /// The first errors and the first warnings, and how many there are if some are left out.
+  /// The first errors and the first warnings, and a remark if some are left out.
   var limited: [Diagnostic] {
     [Diagnostic.Severity.error, .warning].flatMap { severity -> [Diagnostic] in
       let found = all.filter { $0.severity == severity }
       guard found.count > SizeLimits.diagnostics else { return found }
-      let message = "only \(SizeLimits.diagnostics) of \(found.count) \(severity.rawValue)s are shown"
+      // The search for warnings ends early, so their number is unknown.
+      let total = severity == .error ? "\(found.count) errors" : "the warnings"
+      let message = "only \(SizeLimits.diagnostics) of \(total) are shown"
       return [Diagnostic(severity: severity, position: .start, message: message)] + found.prefix(SizeLimits.diagnostics)
     }
   }

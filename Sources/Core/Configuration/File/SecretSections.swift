@@ -75,4 +75,5 @@ struct SecretSections {
   }
 }
 
-private nonisolated(unsafe) let quotedText: Regex<(Substring, space: Substring, quotation: Substring)> = #/(?<space>^| )(?<quotation>'.*?')(?=[ ,:;]|$)/#
+private nonisolated(unsafe) let quotedText: Regex<(Substring, space: Substring, quotation: Substring)> =
+  #/(?<space>^| )(?<quotation>'.*?')(?=[ ,:;]|$)/#

@@ -212,5 +212,6 @@ private nonisolated(unsafe) let shellCommandStart: Regex<Substring> = #/if|exit|
 /// Matches an operator (`||`, `;`), a redirection (`2>…`), or a command substitution.
 private nonisolated(unsafe) let shellSyntax: Regex<Substring> = /[&;]+|[|].*|[12&]?>.*|[`].*|[$][(].*/
 /// Discarded output, `&& exit 0`, and `|| exit 1` do not change whether the command succeeds.
-private nonisolated(unsafe) let redundantSyntax: Regex<(Substring, Substring?, Substring?, Substring?, Substring?)> = #/([12&]?>>? ?(/dev/null|&[12]) ?)*(&& exit 0 ?)?(\|\| exit [1-9]\d*)?/#
+private nonisolated(unsafe) let redundantSyntax: Regex<(Substring, Substring?, Substring?, Substring?, Substring?)> =
+  #/([12&]?>>? ?(/dev/null|&[12]) ?)*(&& exit 0 ?)?(\|\| exit [1-9]\d*)?/#
 private nonisolated(unsafe) let onlyRedirections: Regex<(Substring, Substring)> = #/([12&]?>>? ?[^ |;]+ ?)+/#

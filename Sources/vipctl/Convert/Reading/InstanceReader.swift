@@ -274,4 +274,5 @@ extension InterfaceAddress {
 }
 
 private nonisolated(unsafe) let neutronInterface: Regex<Substring> = /ha-[0-9a-f]{8}-[0-9a-f]{2}/
-private nonisolated(unsafe) let credentialPath: Regex<(Substring, Substring)> = #/file:\$\{_ENV CREDENTIALS_DIRECTORY\}/(.+)/#
+private nonisolated(unsafe) let credentialPath: Regex<(Substring, Substring)> =
+  #/file:\$\{_ENV CREDENTIALS_DIRECTORY\}/(.+)/#

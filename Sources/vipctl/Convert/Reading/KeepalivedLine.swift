@@ -75,7 +75,8 @@ struct KeepalivedLineReader {
       parameters["_PWD"] = outerDirectory
     }
     let physical = source.text.split(maxSplits: SizeLimits.keepalivedLines, omittingEmptySubsequences: false) {
-      $0 == "\n" || $0 == "\r\n"
+      character in
+      character == "\n" || character == "\r\n"
     }
     for (index, line) in physical.enumerated() {
       let place = KeepalivedPlace(file: source.file, line: index + 1)
@@ -252,7 +253,9 @@ private struct ReadingBudget {
   mutating func spend(bytes: Int = 0, lines: Int = 0, includes: Int = 0, at place: KeepalivedPlace) -> Bool {
     spent = (spent.bytes + bytes, spent.lines + lines, spent.includes + includes)
     let scope = "with its includes, parameters, and sequences, the configuration has more than"
-    if spent.bytes > SizeLimits.keepalivedBytes { refuse("\(scope) \(SizeLimits.keepalivedBytes >> 20) MiB", at: place) }
+    if spent.bytes > SizeLimits.keepalivedBytes {
+      refuse("\(scope) \(SizeLimits.keepalivedBytes >> 20) MiB", at: place)
+    }
     if spent.lines > SizeLimits.keepalivedLines { refuse("\(scope) \(SizeLimits.keepalivedLines) lines", at: place) }
     if spent.includes > SizeLimits.keepalivedIncludes {
       refuse("more than \(SizeLimits.keepalivedIncludes) files are included", at: place)
@@ -278,11 +281,14 @@ private struct KeepalivedSequence {
 
   /// Parses a sequence. Nil if the text is not a valid one.
   init?(_ text: String) {
-    guard text.hasPrefix("~"), let (_, kind, inside, rest) = text.wholeMatch(of: sequenceLine)?.output else { return nil }
+    guard text.hasPrefix("~"), let (_, kind, inside, rest) = text.wholeMatch(of: sequenceLine)?.output else {
+      return nil
+    }
     func list(_ text: Substring) -> [String] { text.split(separator: ",").map { String(trimmed($0)) } }
     let fields: [[String]]
     if trimmed(inside).hasPrefix("{") {
-      fields = inside.split(separator: "{", omittingEmptySubsequences: false).dropFirst().filter { $0.contains("}") }.map { field in list(field.prefix { $0 != "}" }) }
+      fields = inside.split(separator: "{", omittingEmptySubsequences: false).dropFirst().filter { $0.contains("}") }
+        .map { field in list(field.prefix { $0 != "}" }) }
     } else {
       fields = list(inside).map { [$0] }
     }
@@ -329,5 +335,7 @@ extension Character {
 }
 
 private nonisolated(unsafe) let definitionStart: Regex<(Substring, Substring?)> = /^(@\S+\s+)?\$\w+=/
-private nonisolated(unsafe) let includeFromOwnDirectory: Regex<(Substring, keyword: Substring)> = #/^(?<keyword>include[rmwba]?\s+)\$\{_PWD\}/+/#
-private nonisolated(unsafe) let sequenceLine: Regex<(Substring, Substring, Substring, Substring)> = /~(SEQx?|LST)\(([^)]*)\)(.*)/
+private nonisolated(unsafe) let includeFromOwnDirectory: Regex<(Substring, keyword: Substring)> =
+  #/^(?<keyword>include[rmwba]?\s+)\$\{_PWD\}/+/#
+private nonisolated(unsafe) let sequenceLine: Regex<(Substring, Substring, Substring, Substring)> =
+  /~(SEQx?|LST)\(([^)]*)\)(.*)/

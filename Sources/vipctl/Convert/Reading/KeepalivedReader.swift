@@ -16,7 +16,13 @@ struct KeepalivedReader {
     func entries(of keyword: String) -> [KeepalivedStatement] {
       lists.filter { $0.keyword.hasPrefix(keyword) }.flatMap(\.lines)
     }
+    var trackedNames: Set<String> = []
+    let tracked = entries(of: "track_").filter { trackedNames.insert($0.keyword).inserted }
+    let peerLists = lists.filter { $0.keyword == "unicast_peer" }.map(\.lines)
     let limits = [
+      ("instances", blocks.filter { $0.keyword == "vrrp_instance" }, SizeLimits.virtualRouters),
+      ("peers", peerLists.max { $0.count < $1.count } ?? [], SizeLimits.nodes),
+      ("tracked names", tracked, SizeLimits.keepalivedBlocks),
       ("virtual addresses", entries(of: "virtual_ipaddress"), SizeLimits.virtualAddresses),
       ("routes", entries(of: "virtual_routes"), SizeLimits.routes),
       ("instances, groups, and trackers", blocks, SizeLimits.keepalivedBlocks),

@@ -187,7 +187,9 @@ struct KeepalivedValueReader {
       hint = " (it has a no-break space)"
     } else if known.contains(word) {
       hint = " (it belongs elsewhere)"
-    } else if log.findings.count < Self.maxFindingsWithSpellingHints, let nearest = NearestWord.to(word, among: known.sorted()) {
+    } else if log.findings.count < Self.maxFindingsWithSpellingHints,
+      let nearest = NearestWord.to(word, among: known.sorted())
+    {
       hint = " (did you mean '\(nearest)'?)"
     }
     log.warning("unknown in \(block), and ignored, as in keepalived\(hint)", about: word, at: place)
@@ -201,4 +203,5 @@ extension KeepalivedStatement {
   var isOn: Bool { !["off", "false", "no"].contains(arguments.first) }
 }
 
-private nonisolated(unsafe) let quotationOrOperator: Regex<(Substring, symbol: Substring?)> = #/\\.|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|(?<symbol>\|[|&]?|&&|;(?=\s))/#
+private nonisolated(unsafe) let quotationOrOperator: Regex<(Substring, symbol: Substring?)> =
+  #/\\.|'(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*"|(?<symbol>\|[|&]?|&&|;(?=\s))/#

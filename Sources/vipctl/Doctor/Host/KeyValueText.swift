@@ -12,4 +12,5 @@ extension String {
   }
 }
 
-private nonisolated(unsafe) let keyAndValue: Regex<(Substring, Substring, Substring)> = #/\s*([^=:]*?)\s*[=:]\s*(\S.*?)\s*/#
+private nonisolated(unsafe) let keyAndValue: Regex<(Substring, Substring, Substring)> =
+  #/\s*([^=:]*?)\s*[=:]\s*(\S.*?)\s*/#
