@@ -45,6 +45,8 @@ public final class LinuxHost: @unchecked Sendable {
     get { interfaceCache.withLock { $0 } }
     set { interfaceCache.withLock { $0 = newValue } }
   }
+  /// The addresses of `knownInterfaces`, indexed because each renewal of a lease causes a notification.
+  private var knownAddresses: [AddressPlacement: [HeldAddress]] = [:]
   private var receptionFilter: ReceptionFilter?
   /// The indexes of the interfaces on which vipd has turned on `promote_secondaries`.
   private var promotingInterfaces: Set<Int> = []
@@ -229,6 +231,13 @@ extension LinuxHost {
     networkRoutes.update(links)
     let found = links.map(\.interface)
     knownInterfaces = Dictionary(uniqueKeysWithValues: found.map { ($0.index, $0) })
+    knownAddresses = [:]
+    for interface in found {
+      for held in interface.addresses {
+        let place = AddressPlacement(address: held.address, interfaceIndex: interface.index)
+        knownAddresses[place, default: []].append(held)
+      }
+    }
     return found
   }
 
@@ -267,9 +276,9 @@ extension LinuxHost {
       return type == RTM_DELLINK || link != before
     case RTM_NEWADDR, RTM_DELADDR:
       guard let address = ReportedAddress(message), !address.isOnlyForOldConnections else { return false }
-      let before = known[address.interfaceIndex]?.addresses ?? []
-      if type == RTM_NEWADDR { return !before.contains(address.entry) }
-      return before.contains { $0.address == address.entry.address }
+      let place = AddressPlacement(address: address.entry.address, interfaceIndex: address.interfaceIndex)
+      let before = knownAddresses[place] ?? []
+      return type == RTM_NEWADDR ? !before.contains(address.entry) : !before.isEmpty
     default: return false
     }
   }
@@ -472,11 +481,13 @@ extension LinuxHost {
   /// claims to others arrive too.
   public func watchNeighbors(for addresses: [WatchedAddress]) throws(HostNetworkFailure) {
     for socket in neighbors {
+      let exact = FilterProgram(watching: addresses, family: socket.family)
       do {
-        try socket.attach(FilterProgram(watching: addresses, family: socket.family))
+        try socket.attach(exact)
       } catch {
-        // Before Linux 6.9, the exact filter is too large from about eight IPv6 networks on.
-        guard error.code == ENOMEM else { throw error }
+        // Before Linux 6.9, the exact filter is too large from about eight IPv6 networks on. With hundreds of networks
+        // or interfaces, it is too long for any kernel.
+        guard error.code == ENOMEM || exact.instructions.count > BPF_MAXINSNS else { throw error }
         try socket.attach(.allClaims(of: socket.family))
       }
     }

@@ -64,6 +64,21 @@ struct ReconcilerTests {
     }
   }
 
+  @Test("2,000 routes are renewed in one exchange, and only one that is no longer wanted is removed")
+  func mostRoutes() {
+    var reconciler = Reconciler()
+    var kernel = TestKernel([], at: at(.zero))
+    var desired = DesiredState()
+    desired.holdings = [DesiredState.Holding(vrid: vrid(1), places: [], end: nil)]
+    desired.holdings[0].routes = (0..<2000).map { number in
+      Route(to: InterfaceAddress(host: ip("10.100.\(number / 250).\(number % 250)")))
+    }
+    for _ in 1...2 { _ = reconciler.reconcile(desired, on: &kernel) }
+    desired.holdings[0].routes.remove(at: 1000)
+    _ = reconciler.reconcile(desired, on: &kernel)
+    #expect(kernel.calls == ["routes −0 +2000", "routes −0 +2000", "routes −1 +0", "routes −0 +1999"])
+  }
+
   @Test("It installs, renews, and removes, each in one exchange, and confirms the lease")
   func life() {
     var harness = Harness()

@@ -108,6 +108,20 @@ struct ChangeTests {
     #expect(!waitUntilReadable([pair.left.changeDescriptor], seconds: 0))
   }
 
+  @Test("Among 2,000 addresses, renewals are not reported, but the removal of one is")
+  func mostAddresses() throws {
+    let pair = try quietPair()
+    let leased = (0..<2000).map { number in placement("10.77.\(number / 250).\(1 + number % 250)/16", on: pair.leftLink)
+    }
+    _ = pair.left.install(leased, lease: .seconds(600))
+    #expect(changed(pair))
+    _ = try pair.left.interfaces()
+    _ = pair.left.renew(leased, lease: .seconds(600))
+    #expect(!pair.left.drainChanges())
+    try pair.leftNamespace.ip("address delete 10.77.7.250/16 dev left")
+    #expect(changed(pair))
+  }
+
   @Test("The loss of vipd's mark on an address is reported")
   func markLost() throws {
     let pair = try quietPair()

@@ -163,6 +163,25 @@ struct PacketTests {
     #expect(pair.right.nextFrame()?.bytes == claim)
   }
 
+  @Test(
+    "A claim to one of 2,000 watched addresses is received, however many networks and interfaces they have",
+    arguments: ["10.77.H.L", "2001:db8::H:L", "2001:db8:H:L::1"], [1, 1000])
+  func mostWatchedAddresses(pattern: String, interfaces: Int) throws {
+    let pair = try TestPair()
+    let own = try #require(pair.rightLink.hardwareAddress)
+    let watched = (0..<2000).map { number in
+      let text = pattern.replacing("H", with: "\(8 - number / 250)").replacing("L", with: "\(250 - number % 250)")
+      return WatchedAddress(
+        address: ip(text), interfaceIndex: pair.rightLink.index + number % interfaces, hardwareAddress: own)
+    }
+    for _ in 0..<2 { try pair.right.watchNeighbors(for: watched) }
+    // This is the highest address, which the filter compares last.
+    let claim = claimFrame(of: watched[0].address, from: hardware(9))
+    try pair.deliver(claim)
+    #expect(waitUntilReadable(pair.right.frameDescriptors))
+    #expect(pair.right.nextFrame()?.bytes == claim)
+  }
+
   @Test("The kernel accepts a filter with 32 peers of each family and all VRIDs")
   func manyPeers() throws {
     let pair = try TestPair()

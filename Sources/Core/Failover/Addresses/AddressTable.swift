@@ -59,9 +59,9 @@ struct AddressTable: Sendable {
     ours.append(place)
   }
 
-  mutating func remove(_ place: AddressPlacement) {
-    entries[place.ip]?.removeAll { $0.isOurs(at: place) }
-    ours.removeAll { $0 == place }
+  mutating func remove(_ places: Set<AddressPlacement>) {
+    for place in places { entries[place.ip]?.removeAll { $0.isOurs(at: place) } }
+    ours.removeAll(where: places.contains)
   }
 
   /// Removes the entry of an address that vipd did not install.

@@ -82,7 +82,7 @@ public struct Reconciler: Sendable {
     var report = KernelReport(number: desired.number)
     let places = Set(desired.holdings.lazy.flatMap(\.places))
     let sourceRepairs = removeAddresses(except: places, fileAddresses: desired.fileAddresses, on: &kernel, &report)
-    installAddresses(of: desired, sourceRepairs: sourceRepairs, on: &kernel, &report)
+    installAddresses(of: desired, sourceRepairs: Set(sourceRepairs), on: &kernel, &report)
     reconcileRoutes(desired, on: &kernel, &report)
     recordResult(of: desired, places: places, &report)
     return report
@@ -112,7 +112,7 @@ public struct Reconciler: Sendable {
 
   /// Installs the missing addresses, and renews the leases of the others.
   private mutating func installAddresses(
-    of desired: DesiredState, sourceRepairs: [AddressPlacement], on kernel: inout some AddressKernel,
+    of desired: DesiredState, sourceRepairs: Set<AddressPlacement>, on kernel: inout some AddressKernel,
     _ report: inout KernelReport
   ) {
     for holding in desired.holdings where holding.adopts && leases[holding.vrid] == nil {
@@ -195,7 +195,7 @@ public struct Reconciler: Sendable {
   }
 
   private func reportRepair(
-    _ step: Step, sourceRepairs: [AddressPlacement], _ report: inout KernelReport, at now: Instant
+    _ step: Step, sourceRepairs: Set<AddressPlacement>, _ report: inout KernelReport, at now: Instant
   ) {
     let lost = step.missing.filter { served.contains($0) && !sourceRepairs.contains($0) }.map(\.address)
     let hasExpired = hasLeaseExpired(of: step.holding.vrid, at: now)
@@ -253,14 +253,16 @@ public struct Reconciler: Sendable {
   private mutating func remove(
     _ places: [AddressPlacement], on kernel: inout some AddressKernel, _ report: inout KernelReport
   ) {
+    var removed: Set<AddressPlacement> = []
     for (place, result) in zip(places, kernel.remove(places)) {
       guard let failure = result.failure else {
-        present.remove(place)
+        removed.insert(place)
         continue
       }
       report.failures.append(failure)
       report.isComplete = false
     }
+    present.remove(removed)
   }
 
   /// Returns the virtual addresses to remove and install again, so that the host's own address becomes the source
@@ -294,7 +296,8 @@ public struct Reconciler: Sendable {
     _ desired: DesiredState, on kernel: inout some AddressKernel, _ report: inout KernelReport
   ) {
     let all = desired.holdings.flatMap(\.routes)
-    let unwanted = (routes ?? desired.fileRoutes).filter { !all.contains($0) }
+    let wanted = Set(all)
+    let unwanted = (routes ?? desired.fileRoutes).filter { !wanted.contains($0) }
     routes = all
     let removalFailures = unwanted.isEmpty ? [] : kernel.changeRoutes(removing: unwanted, installing: [], lease: nil)
     if !removalFailures.isEmpty {
@@ -321,9 +324,10 @@ extension NetworkInterface {
   /// IPv4 only: the first address of a network is its source address, regardless of its lifetime. A virtual address
   /// becomes the first one if the host's own address is removed and added again (DHCP, `nmcli up`), or is added later.
   fileprivate var sendsFromVirtualAddress: Bool {
-    addresses.contains { held in
-      held.isOurs && held.address.family == .ipv4 && !held.isSecondary
-        && hostAddress(covering: held.ip) != nil
+    var host = self
+    host.addresses.removeAll(where: \.isOurs)
+    return addresses.contains { held in
+      held.isOurs && held.address.family == .ipv4 && !held.isSecondary && host.hostAddress(covering: held.ip) != nil
     }
   }
 }
