@@ -1,3 +1,4 @@
+import NetworkTypes
 import Peers
 import RouterTypes
 import VRRP

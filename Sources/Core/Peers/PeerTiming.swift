@@ -7,7 +7,7 @@ public enum PeerTiming {
   public static let earliness = Duration.milliseconds(150)
   /// A member counts as alive for this long after it created its latest hello. That tolerates one lost hello followed
   /// by a late one.
-  public static let peerTimeout = Duration.milliseconds(2500)
+  @inlinable public static var peerTimeout: Duration { .milliseconds(2500) }
   /// A fault of the channel is reported only after this time. Virtual machines stall for up to 3 s.
   public static let gracePeriod = Duration.seconds(5)
   /// How long a configuration change may take to reach all nodes. A removed node may hold addresses for this long,

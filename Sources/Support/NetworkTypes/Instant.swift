@@ -1,5 +1,8 @@
 // A point in time, as the time since the host booted. The pure modules never read a clock: the caller passes in the
 // time, so that the simulator and the daemon run the same code.
+//
+// The operators are inlinable, and calculate in attoseconds. Those of `Duration` are calls that the optimizer cannot
+// see into, so it would copy a whole element out of an array just to compare one of its times.
 
 /// Time since boot, including time in suspension (CLOCK_BOOTTIME), so that vipd notices how long its host was
 /// suspended.
@@ -9,19 +12,29 @@ public struct Instant: Sendable, Hashable, Codable, InstantProtocol {
   /// The key in the state file and in the helpers' messages, which never changes.
   private enum CodingKeys: String, CodingKey { case sinceBoot }
 
-  public init(sinceBoot: Duration) { self.sinceBoot = sinceBoot }
+  @inlinable public init(sinceBoot: Duration) { self.sinceBoot = sinceBoot }
 
-  public func advanced(by duration: Duration) -> Instant { Instant(sinceBoot: sinceBoot + duration) }
+  @inlinable public func advanced(by duration: Duration) -> Instant {
+    Instant(sinceBoot: Duration(attoseconds: sinceBoot.attoseconds + duration.attoseconds))
+  }
 
   /// The time from this instant to `other`: positive if `other` is later.
-  public func duration(to other: Instant) -> Duration { other.sinceBoot - sinceBoot }
+  @inlinable public func duration(to other: Instant) -> Duration {
+    Duration(attoseconds: other.sinceBoot.attoseconds - sinceBoot.attoseconds)
+  }
 
-  public static func < (lhs: Instant, rhs: Instant) -> Bool { lhs.sinceBoot < rhs.sinceBoot }
-  public static func + (instant: Instant, duration: Duration) -> Instant { instant.advanced(by: duration) }
-  public static func - (instant: Instant, duration: Duration) -> Instant { instant.advanced(by: .zero - duration) }
+  @inlinable public static func < (lhs: Instant, rhs: Instant) -> Bool {
+    lhs.sinceBoot.attoseconds < rhs.sinceBoot.attoseconds
+  }
+
+  @inlinable public static func + (instant: Instant, duration: Duration) -> Instant { instant.advanced(by: duration) }
+
+  @inlinable public static func - (instant: Instant, duration: Duration) -> Instant {
+    instant.advanced(by: Duration(attoseconds: -duration.attoseconds))
+  }
 
   /// The time that passed from `earlier` to `later`.
-  public static func - (later: Instant, earlier: Instant) -> Duration { earlier.duration(to: later) }
+  @inlinable public static func - (later: Instant, earlier: Instant) -> Duration { earlier.duration(to: later) }
 }
 
 /// The first of several deadlines; nil if none is set.
@@ -30,7 +43,7 @@ public func earliest(_ deadlines: Instant?...) -> Instant? {
 }
 
 /// The first of two deadlines; nil if neither is set. Each packet needs this many times, and it needs no array.
-public func earliest(_ one: Instant?, _ other: Instant?) -> Instant? {
+@inlinable public func earliest(_ one: Instant?, _ other: Instant?) -> Instant? {
   guard let one, let other else { return one ?? other }
   return min(one, other)
 }
@@ -53,7 +66,7 @@ extension Duration {
 
 extension Instant? {
   /// Whether there is a deadline, and it has been reached.
-  public func isDue(at now: Instant) -> Bool {
+  @inlinable public func isDue(at now: Instant) -> Bool {
     guard let deadline = self else { return false }
     return deadline <= now
   }

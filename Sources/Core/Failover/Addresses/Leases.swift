@@ -48,13 +48,16 @@ struct Leases: Sendable {
     desired.number = number
     desired.fileAddresses = routers.virtualAddresses
     desired.fileRoutes = routers.routes
-    desired.holdings = routers.indices.compactMap { routers[$0].holding(renewedAt: renewedAt) }
+    var activeLeases: [Duration] = []
+    for router in routers {
+      if let holding = router.holding(renewedAt: renewedAt) { desired.holdings.append(holding) }
+      if router.isActive, let lease = router.configuration.lease { activeLeases.append(lease) }
+    }
     held = Set(desired.holdings.map(\.vrid))
     // A lost route is repaired only by installing it again, so with routes, resend the desired state at every renewal
     // interval. Otherwise resend it shortly before the shortest lease ends.
     let hasRoutes = desired.holdings.contains { !$0.routes.isEmpty }
-    let active = routers.indices.lazy.filter { routers[$0].isActive }
-    let minLease = active.compactMap { routers[$0].configuration.lease }.min()
+    let minLease = activeLeases.min()
     repeatAt = hasRoutes ? now + Timing.renewal : minLease.map { lease in renewedAt + lease - Timing.renewal }
     return desired
   }

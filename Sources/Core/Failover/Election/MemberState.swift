@@ -39,7 +39,7 @@ public struct MemberState: Sendable {
     self.confirmedAt = confirmedAt
   }
 
-  public func isAlive(at now: Instant) -> Bool { now - time < PeerTiming.peerTimeout }
+  public func isAlive(at now: Instant) -> Bool { now < time + PeerTiming.peerTimeout }
 
   /// Whether the member is alive, and its latest hello says that it is not the holder.
   func isStandby(at now: Instant) -> Bool { isAlive(at: now) && !report.isHolder }
@@ -78,7 +78,7 @@ public struct MemberState: Sendable {
 
   /// Whether the member has acknowledged none of the hellos sent since `begin`, although it has had enough time.
   func hasMissedAll(since begin: Instant) -> Bool {
-    time - max(begin, since) >= Timing.maxResponseTime && !hasConfirmed(begin)
+    time >= max(begin, since) + Timing.maxResponseTime && !hasConfirmed(begin)
   }
 
   /// Whether the member acknowledges this node's hellos. A member that has only just appeared is assumed to do so.

@@ -31,15 +31,15 @@ extension RouterController {
   /// All one-way links that this node knows of.
   public func oneWayLinks(among all: Members, at now: Instant) -> [OneWayLink] {
     guard role != .initialize, !isRemoved else { return [] }
-    var links: [OneWayLink] = []
-    for index in all.indices where all[index].isAlive(at: now) && all[index].isMissing(from: configuration) {
-      links.append(OneWayLink(from: all[index].node, to: nodeName, cause: .configuration(of: nodeName)))
+    var links = all.nodes(missingFrom: inputs.configuration, at: now).map { node in
+      OneWayLink(from: node, to: nodeName, cause: .configuration(of: nodeName))
     }
+    let nodesWithOtherKeys = all.nodesWithKeyMismatch(at: now)
     for member in members.states
     where member.isConfigured && member.isAlive(at: now) && member.report.fitness.participates {
       // Skip a member with a different cluster key. It cannot confirm this node's hellos, and the mismatch is reported
       // separately.
-      if all.contains(where: { $0.node == member.node && $0.hasKeyMismatch(at: now) }) { continue }
+      if nodesWithOtherKeys.contains(member.node) { continue }
       guard member.report.namesReceiver else {
         links.append(OneWayLink(from: nodeName, to: member.node, cause: .configuration(of: member.node)))
         continue
@@ -69,7 +69,7 @@ extension RouterController {
     let maxSilence = member.report.interval.duration * 3
     let margin = Duration.milliseconds(500)
     guard now - member.roleSince > maxSilence + margin else { return false }
-    let last = advertiser.senders.lazy.filter { node(at: $0.address) == member.node }.compactMap(\.heard?.last).max()
+    let last = advertiser.senders.filter { node(at: $0.address) == member.node }.compactMap(\.heard?.last).max()
     guard let last else { return true }
     // Measure the silence up to the member's last hello, not up to now. Otherwise a host that has just died would look
     // like a one-way link.

@@ -330,7 +330,7 @@ public struct Node: Sendable {
 
   private mutating func serveDeadlines(at now: Instant) {
     for index in routers.due(at: now) {
-      if routers[index].isProbeDue(at: now) { probeHolder(of: index, at: now) }
+      if routers[index].role == .backup, routers[index].isProbeDue(at: now) { probeHolder(of: index, at: now) }
       pass(.deadline, to: index, at: now)
     }
     if let end = conditions.drain?.end, end <= now {

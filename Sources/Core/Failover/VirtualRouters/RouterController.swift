@@ -162,16 +162,19 @@ extension RouterController {
   {
     let received = accepted.received
     let needsComparison = advertiser.record(accepted, inputs.configuration, at: now)
-    if needsComparison {
-      let all = mismatches(of: received.source, received.advertisement)
-      if let new = advertiser.recordMismatches(all, of: received.source) {
-        reporter.logMismatches(new, areResolved: all.isEmpty, of: received.source, inputs, &outbox, at: now)
-      }
-    }
+    if needsComparison { reportMismatches(of: received, &outbox, at: now) }
     guard inputs.isFromPeer(received) else { return .conditions }
     health.failbackProbation.recordHolder(isOnOwnNetwork: true)
     return .advertisement(
       inputs.members.observedRouter(of: received, in: inputs.configuration, holder: election.holder, at: now))
+  }
+
+  /// If this were inlined, Swift would copy the whole router for each advertisement, and not only for a new one.
+  @inline(never)
+  private mutating func reportMismatches(of received: ReceivedAdvertisement, _ outbox: inout Outbox, at now: Instant) {
+    let all = mismatches(of: received.source, received.advertisement)
+    guard let new = advertiser.recordMismatches(all, of: received.source) else { return }
+    reporter.logMismatches(new, areResolved: all.isEmpty, of: received.source, inputs, &outbox, at: now)
   }
 
   private mutating func receiveHello(_ report: Hello.RouterReport, from origin: RouterMembers.Origin, at now: Instant)

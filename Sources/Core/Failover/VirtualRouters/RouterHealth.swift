@@ -85,7 +85,7 @@ struct RouterHealth: Sendable {
     result.isFlapping = participation.damping.failures > 1
     result.members = inputs.members.states
     result.hasSilentPeer = inputs.nodeEnvironment.hasSilentPeer
-    result.maxAbsence = inputs.configuration.maxAbsence
+    result.maxAbsence = inputs.maxAbsence
     if !inputs.nodeEnvironment.plainPeers.isEmpty {
       let plainPeers = inputs.configuration.families[0].peers.filter { peer in
         inputs.nodeEnvironment.plainPeers.contains(peer.node)

@@ -7,6 +7,8 @@ import VRRP
 /// The other parts of `RouterController` only read it.
 struct RouterInputs: Sendable {
   private(set) var configuration: VirtualRouterConfiguration
+  /// The configuration's `maxAbsence`, which is stored because each event needs it.
+  private(set) var maxAbsence: Duration
   /// Whether a reload has removed this virtual router, or this node from it. The node deletes it after its handover.
   private(set) var isRemoved = false
   var binding = InterfaceBinding()
@@ -15,11 +17,13 @@ struct RouterInputs: Sendable {
 
   init(_ configuration: VirtualRouterConfiguration, _ conditions: NodeConditions) {
     self.configuration = configuration
+    maxAbsence = configuration.maxAbsence
     nodeEnvironment = NodeEnvironment(conditions: conditions)
   }
 
   mutating func adoptConfiguration(of setup: RouterSetup, at now: Instant) {
     configuration = setup.configuration
+    maxAbsence = configuration.maxAbsence
     isRemoved = setup.isRemoved
     if !isRemoved { members.refresh(for: configuration, at: now) }
   }

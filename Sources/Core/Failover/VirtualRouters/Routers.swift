@@ -14,6 +14,8 @@ public struct Routers: Sendable, RandomAccessCollection {
   private var deadlines: [Instant] = []
   /// Maps each VRID to its index in `all`; 255 if the VRID is unused.
   private var positions = [UInt8](repeating: .max, count: 256)
+  /// For each VRID in advertisements, the indexes of the virtual routers that use it.
+  private var advertisers: [[Int]] = Array(repeating: [], count: 256)
   private(set) var virtualAddresses: Set<IPAddress> = []
   private(set) var virtualLinkLocals: Set<IPAddress> = []
   /// This node's own (not virtual) addresses, as configured.
@@ -29,6 +31,7 @@ public struct Routers: Sendable, RandomAccessCollection {
     deadlines = routers.map { $0.deadline ?? Self.never }
     for (index, router) in routers.enumerated() { positions[Int(router.vrid.rawValue)] = UInt8(index) }
     let configurations = routers.map(\.configuration)
+    for index in all.indices { advertisers[Int(configurations[index].advertisedVRID.rawValue)].append(index) }
     virtualAddresses = Set(configurations.flatMap(\.addresses).map(\.ip))
     virtualLinkLocals = configurations.linkLocals
     ownAddresses = Set(configurations.flatMap(\.families).map(\.localAddress))
@@ -86,15 +89,15 @@ public struct Routers: Sendable, RandomAccessCollection {
   /// The index of the virtual router that an advertisement belongs to. Several may use the same VRID on different
   /// networks, so this prefers one on the arrival interface, and among those, one that has the sender as a peer.
   func index(advertisedAs vrid: VRID, _ datagram: ReceivedDatagram) -> Int? {
-    func isCandidate(_ index: Int) -> Bool { all[index].configuration.advertisedVRID == vrid }
+    let candidates = advertisers[Int(vrid.rawValue)]
+    guard candidates.count > 1 else { return candidates.first }
     func usesArrivalInterface(_ index: Int) -> Bool {
-      isCandidate(index)
-        && all[index].binding.placement?.vrrpInterfaces[datagram.source.family]?.index == datagram.interfaceIndex
+      all[index].binding.placement?.vrrpInterfaces[datagram.source.family]?.index == datagram.interfaceIndex
     }
     func isFromPeer(_ index: Int) -> Bool { all[index].configuration.peer(at: datagram.source) != nil }
-    // Fast path: nearly always, only one virtual router uses the VRID.
-    if let usual = index(of: vrid), usesArrivalInterface(usual), isFromPeer(usual) { return usual }
-    let candidates = indices.filter(isCandidate)
+    if let usual = index(of: vrid), candidates.contains(usual), usesArrivalInterface(usual), isFromPeer(usual) {
+      return usual
+    }
     return candidates.first { usesArrivalInterface($0) && isFromPeer($0) } ?? candidates.first(
       where: usesArrivalInterface) ?? candidates.first
   }
@@ -103,7 +106,7 @@ public struct Routers: Sendable, RandomAccessCollection {
   /// identify it, because the nodes disagree on the VRID while a change of it is rolled out.
   func index(of report: Hello.RouterReport, in hello: Hello) -> Int? {
     func sharesAddress(_ index: Int) -> Bool {
-      all[index].configuration.families.contains { family in
+      all[index].inputs.configuration.families.contains { family in
         family.addresses.contains { address in
           !address.ip.isLinkLocal && report.addresses.contains(AddressDigest(address.ip))
         }

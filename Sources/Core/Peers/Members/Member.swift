@@ -180,6 +180,6 @@ extension Instant? {
   /// Whether this instant is less than ``PeerTiming/peerTimeout`` ago; false for nil.
   public func isWithinPeerTimeout(of now: Instant) -> Bool {
     guard let self else { return false }
-    return now - self < PeerTiming.peerTimeout
+    return now < self + PeerTiming.peerTimeout
   }
 }

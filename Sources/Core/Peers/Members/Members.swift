@@ -12,6 +12,7 @@
 // configuration.
 
 import NetworkTypes
+import RouterTypes
 import TextOutput
 
 /// The other nodes as a collection, and this node's end of the channel to them.
@@ -76,6 +77,19 @@ extension Members: RandomAccessCollection {
   public var endIndex: Int { all.count }
 
   public subscript(index: Int) -> Member { _read { yield all[index] } }
+
+  // Each virtual router asks these questions every second. Outside this module, each look at a member would copy it.
+
+  /// The live members that take part in a virtual router although its configuration does not list them.
+  public func nodes(missingFrom router: VirtualRouterConfiguration, at now: Instant) -> [String] {
+    let unknown = all.indices.filter { !all[$0].isConfigured }.map { all[$0] }
+    return unknown.filter { $0.isAlive(at: now) && $0.isMissing(from: router) }.map(\.node)
+  }
+
+  /// The members whose cluster key differs from this node's.
+  public func nodesWithKeyMismatch(at now: Instant) -> [String] {
+    all.indices.filter { all[$0].hasKeyMismatch(at: now) }.map { all[$0].node }
+  }
 }
 
 // MARK: - Who the members are

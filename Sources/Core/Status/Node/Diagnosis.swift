@@ -146,18 +146,19 @@ public struct Diagnosis {
 
   /// Problems that other hosts cause. Any host on the network can forge them, so they do not make this node unhealthy.
   public var foreignProblems: [Problem] {
-    let conflicts = node.routers.filter(\.isActive).compactMap { router in
-      messages(about: router).text(for: router.splitBrain).map { text in
-        Problem(.splitBrain, virtualRouter: router.configuration.name, text)
+    var conflicts: [Problem] = []
+    var links: [Problem] = []
+    var mismatches: [Problem] = []
+    // One pass, because each pass copies every virtual router, and this runs every second.
+    for router in node.routers {
+      let messages = messages(about: router)
+      if router.isActive, let text = messages.text(for: router.splitBrain) {
+        conflicts.append(Problem(.splitBrain, virtualRouter: router.configuration.name, text))
       }
-    }
-    let links = node.routers.flatMap { router in
-      router.oneWayLinks(among: node.members, at: now).map(messages(about: router).problem)
-    }
-    let mismatches = node.routers.flatMap { router in
+      links += router.oneWayLinks(among: node.members, at: now).map { link in messages.problem(link) }
       let senders = router.advertiser.senders.sorted { $0.address < $1.address }
       let texts = senders.flatMap { problems(of: $0, for: router) } + checksumProblem(of: router)
-      return named(texts.map { text in Problem(.peerMismatch, text) }, after: router)
+      mismatches += named(texts.map { text in Problem(.peerMismatch, text) }, after: router)
     }
     // Report members that miss this node's hellos only if there is no one-way link, which describes the fault better.
     let deafness = links.isEmpty ? deafMemberProblems : []
@@ -200,8 +201,8 @@ public struct Diagnosis {
   }
 
   private var silence: [Problem] {
-    guard node.routers.contains(where: \.isActive), node.members.contains(where: \.runsVipd),
-      node.receivesNothing(at: now)
+    guard node.receivesNothing(at: now), node.members.contains(where: \.runsVipd),
+      node.routers.contains(where: \.isActive)
     else { return [] }
     return [
       Problem(

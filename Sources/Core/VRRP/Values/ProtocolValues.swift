@@ -82,7 +82,7 @@ public struct AdvertisementInterval: Sendable, Hashable, Comparable, CustomStrin
   /// The default. RFC 9568 §5.2.7
   public static let oneSecond = AdvertisementInterval(unchecked: 100)
 
-  public var duration: Duration { .milliseconds(10 * centiseconds) }
+  @inlinable public var duration: Duration { .milliseconds(10 * centiseconds) }
 
   /// The interval in seconds if possible, otherwise in milliseconds, as in the cluster file: `1s`, `250ms`, `40950ms`.
   public var description: String {
