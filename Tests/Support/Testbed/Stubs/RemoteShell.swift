@@ -1,11 +1,9 @@
 // A stand-in for ssh and sshd among the hosts of a test bed.
 
-import Testbed
-
 extension TestbedNode {
   /// Serves commands on port 22, and installs the client as /run/remote-shell/ssh. The client knows no host names,
   /// unless /run/remote-shell/NAME has an address.
-  func startRemoteShell() async throws {
+  public func startRemoteShell() async throws {
     let client = #"""
       #!/usr/bin/perl
       use IO::Socket::INET;
