@@ -5,11 +5,27 @@ import Testbed
 import TextOutput
 
 /// `benchmark`: measures the CPU time and the memory of vipd and keepalived, each in a temporary cluster of three
-/// nodes. What clients see is the subject of `compare`.
+/// nodes, and times vipctl's maintenance commands. What clients see is the subject of `compare`.
 @main struct Benchmark: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "benchmark", abstract: "Measures the CPU time and the memory of vipd and keepalived.",
-    discussion: "Needs root, for network namespaces. For faults, see Tests/Tools/compare/run.")
+    commandName: "benchmark",
+    abstract: "Measures the CPU time and the memory of vipd and keepalived, and times vipctl's maintenance commands.",
+    discussion: "Needs root, for network namespaces and cgroup2. For faults, see Tests/Tools/compare/run.")
+
+  /// The names for `--only`, in the order of the report.
+  enum Row: String, Sendable, CaseIterable, ExpressibleByArgument {
+    case readme
+    case initHTTP = "init-http"
+    case script
+    case noChecks = "no-checks"
+    case connections
+    case routers
+    case commandsOnTwoNodes = "commands-2"
+    case commandsOnTwentyNodes = "commands-20"
+  }
+
+  @Option(help: ArgumentHelp("Measure only this set-up. Can be repeated.", valueName: "name"))
+  var only: [Row] = []
 
   @Flag(inversion: .prefixedNo, help: "Measure keepalived too, side by side.")
   var keepalived = true
@@ -23,7 +39,7 @@ import TextOutput
   @Option(help: "The number of open connections in the set-up with many of them; 0 leaves it out.")
   var connections = 10_000
 
-  @Flag(help: "Measure only the set-up with swarm.yaml: the README's file and its optional lines.")
+  @Flag(help: "The same as `--only readme`: swarm.yaml, which is the README's file and its optional lines.")
   var readme = false
 
   @Flag(
@@ -44,7 +60,7 @@ import TextOutput
 
   func run() async throws {
     do {
-      if soak { try await runSoak() } else { try await compareFootprints() }
+      if soak { try await runSoak() } else { try await runMeasurements() }
     } catch is CancellationError {
       throw ExitCode(128 + SIGINT)
     }
@@ -56,40 +72,60 @@ import TextOutput
     if report.hasLeak { throw ExitCode.failure }
   }
 
-  private func compareFootprints() async throws {
+  private func runMeasurements() async throws {
     let report = try await Interruption.cancelling { [self] in try await measure() }
     Terminal.write(json ? try JSON.document(report) : report.text)
     if !report.failures.isEmpty { throw ExitCode.failure }
   }
 
-  private var setups: [Contender.Setup] {
-    if readme { return [.readme] }
-    var setups: [Contender.Setup] = [
-      .readme, .init(checks: .typical), .init(checks: .scripts), .init(), .init(intervalMs: 100),
-    ]
-    if connections > 0 { setups.append(.init(intervalMs: 300, connections: connections)) }
-    if routers > 0 { setups.append(.init(intervalMs: 100, virtualRouters: routers)) }
-    return setups
+  private var rows: [Row] {
+    let selected = only + (readme ? [.readme] : [])
+    var rows = selected.isEmpty ? Row.allCases : Row.allCases.filter(selected.contains)
+    if connections == 0 { rows.removeAll { $0 == .connections } }
+    if routers == 0 { rows.removeAll { $0 == .routers } }
+    return rows
   }
 
+  private var contenders: [Contender] { keepalived ? [.vipd, .keepalived] : [.vipd] }
+
   private func measure() async throws -> Report {
-    let contenders: [Contender] = keepalived ? [.vipd, .keepalived] : [.vipd]
     var report = Report()
     for contender in contenders { report.versions[contender.rawValue] = try contender.version() }
-    let progress = Progress(total: setups.count)
+    let progress = Progress(total: rows.count)
     defer { progress.end() }
-    for setup in setups {
-      progress.say(setup.name)
-      // Two clusters with hundreds of routers or thousands of connections would overload a small machine.
-      for group in setup.isHeavy ? contenders.map({ [$0] }) : [contenders] {
-        do {
-          report.footprints += try await Footprint.measure(group, setup, for: .seconds(seconds))
-        } catch let error as TestbedError {
-          report.failures.append("\(group.map(\.rawValue).inWords), \(setup.name): \(error)")
-        }
+    for row in rows {
+      progress.say(row.rawValue)
+      switch row {
+      case .readme: try await compare(.readme, into: &report)
+      case .initHTTP: try await compare(.init(checks: .initHTTP), into: &report)
+      case .script: try await compare(.init(checks: .script), into: &report)
+      case .noChecks: try await compare(.init(), into: &report)
+      case .connections: try await compare(.init(intervalMs: 300, connections: connections), into: &report)
+      case .routers: try await compare(.init(intervalMs: 100, virtualRouters: routers), into: &report)
+      case .commandsOnTwoNodes: try await timeCommands(nodes: 2, into: &report)
+      case .commandsOnTwentyNodes: try await timeCommands(nodes: 20, into: &report)
       }
       progress.advance(by: 1)
     }
     return report
+  }
+
+  private func compare(_ setup: Contender.Setup, into report: inout Report) async throws {
+    // Two clusters with hundreds of routers or thousands of connections would overload a small machine.
+    for group in setup.isHeavy ? contenders.map({ [$0] }) : [contenders] {
+      do {
+        report.add(try await Footprint.measure(group, setup, for: .seconds(seconds)))
+      } catch let error as TestbedError {
+        report.failures.append("\(group.map(\.rawValue).inWords), \(setup.name): \(error)")
+      }
+    }
+  }
+
+  private func timeCommands(nodes: Int, into report: inout Report) async throws {
+    do {
+      report.commands += try await CommandTimer.measure(nodes: nodes)
+    } catch let error as TestbedError {
+      report.failures.append("commands on \(nodes) nodes: \(error)")
+    }
   }
 }

@@ -7,35 +7,33 @@ enum Contender: String, Sendable, CaseIterable, Codable {
   case vipd
   case keepalived
 
-  /// How each node checks dockerd and its proxy. Except with `readme`, it does so once a second.
+  /// The health checks of each node.
   enum Checks: String, Sendable, Codable {
     case none
-    /// vipd uses its trackers `process` and `http`. keepalived runs scripts, as in the published set-ups: its own
-    /// `vrrp_track_process` needs process events, which Linux sends only to the first network namespace.
-    case typical
-    /// Both daemons run the same scripts.
-    case scripts
-    /// vipd runs the example swarm.yaml. keepalived runs its two scripts at that file's intervals.
+    /// Both daemons run a weighted script that does nothing, once a second.
+    case script
+    /// vipd runs the file that `vipctl init` writes for one URL. keepalived runs curl once a second.
+    case initHTTP
+    /// vipd runs the example swarm.yaml. keepalived runs pgrep and curl at that file's intervals.
     case readme
   }
 
   /// The keepalived of the comparison, which `fetch-keepalived` unpacks.
   private static let keepalivedPath = "\(Repository.root)/.build/keepalived/keepalived"
 
-  private static let scripts = [
-    (name: "docker", command: ["/usr/bin/pgrep", "dockerd"]),
-    (name: "proxy", command: ["/usr/bin/curl", "--silent", "--fail", "http://127.0.0.1/"]),
-  ]
+  private static let checkedURL: String = "http://127.0.0.1/"
+  private static let weight: Int = -50
 
   /// With hundreds of virtual routers on a small machine, one late advertisement starts elections that keep keepalived
-  /// too busy to ever finish them. These settings make an election cheaper, and do not affect a stable cluster.
+  /// too busy to ever finish them. These settings make an election cheaper, and give keepalived a real-time priority,
+  /// as vipd has. They do not change what a stable cluster does.
   private static let settingsForManyRouters = [
     "vrrp_rx_bufs_policy MTU", "vrrp_lower_prio_no_advert true", "vrrp_garp_lower_prio_repeat 0",
-    "vrrp_garp_master_repeat 1", "max_auto_priority -1",
+    "vrrp_garp_master_repeat 1", "max_auto_priority -1", "vrrp_rt_priority 10", "vrrp_rlimit_rttime 1000000",
   ]
 
   /// One cluster's configuration, independent of the daemon.
-  struct Setup: Sendable, Encodable {
+  struct Setup: Sendable, Hashable, Encodable {
     var intervalMs = 1000
     var virtualRouters = 1
     var checks = Checks.none
@@ -47,10 +45,14 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     var isHeavy: Bool { virtualRouters > 1 || connections > 0 }
 
     var name: String {
-      if checks == .readme { return "`swarm.yaml`" }
       if virtualRouters > 1 { return "\(intervalMs) ms, \(virtualRouters) virtual routers" }
       if connections > 0 { return "\(intervalMs) ms, \(connections) connections" }
-      return "\(intervalMs) ms, checks: \(checks)"
+      return switch checks {
+      case .none: "no checks"
+      case .script: "a script each second"
+      case .initHTTP: "`init`'s HTTP check"
+      case .readme: "`swarm.yaml`"
+      }
     }
 
     /// The priorities of n1, n2, and n3: vipd's defaults.
@@ -76,6 +78,7 @@ enum Contender: String, Sendable, CaseIterable, Codable {
     let nodes = testbed.layout.nodes
     let daemon: DaemonUnderTest =
       switch self {
+      case .vipd where setup.checks == .initHTTP: .vipd(file: try Self.fileOfInit(setup, on: testbed.client))
       case .vipd: .vipd(file: try Self.clusterFile(setup))
       case .keepalived:
         .keepalived(executable: Self.keepalivedPath) { Self.keepalivedFile(setup).text(for: $0.name, among: nodes) }
@@ -86,8 +89,8 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       try await node.startHTTPService()
       if setup.connections > 0 { try node.startEchoService() }
       switch setup.checks {
-      case .none: break
-      case .typical, .scripts: try node.startProcess(named: "dockerd")
+      case .none, .initHTTP: break
+      case .script: try node.installTrivialScript()
       case .readme where self == .keepalived: try node.startProcess(named: "dockerd")
       case .readme:
         try await node.startEngine()
@@ -100,8 +103,8 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       try cluster.start(node.name)
       try await cluster.waitForHolders(of: addresses, for: .seconds(1)) { $0 == ["n1"] }
     }
-    if self == .vipd, setup.checks == .readme {
-      try await eventually("all checks pass, and the standbys reach the address") {
+    if self == .vipd, setup.checks != .none {
+      try await eventually("all checks pass, also those of `verify`") {
         try cluster["n1"].run(Programs.beside("vipctl"), ["probe"]).status.isSuccess
       }
     }
@@ -119,38 +122,53 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       .replacing("192.168.20.", with: "10.0.10.")
   }
 
+  private static func fileOfInit(_ setup: Setup, on host: TestbedNode) throws -> String {
+    let nodes = ["--nodes", "n1=10.0.10.31,n2=10.0.10.32,n3=10.0.10.33"]
+    try host.require(
+      Programs.beside("vipctl"),
+      ["init", setup.interfaceAddress(0), "--check", checkedURL, "--directory", "/run"] + nodes)
+    return try String(contentsOfFile: "\(host.runDirectory)/vipd.yaml", encoding: .utf8)
+  }
+
   static func clusterFile(_ setup: Setup) throws -> String {
     if setup.checks == .readme { return try swarmExample() }
     let names = ["n1", "n2", "n3"]
     let nodes = names.indices.map {
       "  - {name: \(names[$0]), address: 10.0.10.3\($0 + 1), priority: \(Setup.priorities[$0])}"
     }
-    let trackers = trackers(for: setup.checks)
+    let hasScript = setup.checks == .script
+    let tracker = "trivial: {script: [\(TestbedNode.trivialScript)], interval: 1s, weight: \(weight)}"
     let routers = (0..<setup.virtualRouters).map { number in
       var fields = [
         "name: router\(number)", "vrid: \(number + 1)", "addresses: [\(setup.interfaceAddress(number))]",
         "interval: \(setup.intervalMs)ms",
       ]
       if setup.connections > 0 { fields.append("connections: keep") }
-      if !trackers.isEmpty { fields.append("track: [docker, proxy]") }
+      if hasScript { fields.append("track: [trivial]") }
       return "  - {\(fields.joined(separator: ", "))}"
     }
     return """
       cluster: benchmark
       nodes:
       \(nodes.joined(separator: "\n"))
-      trackers: {\(trackers.joined(separator: ", "))}
+      trackers: {\(hasScript ? tracker : "")}
       virtual_routers:
       \(routers.joined(separator: "\n"))
 
       """
   }
 
-  private static func trackers(for checks: Checks) -> [String] {
-    switch checks {
-    case .none, .readme: []
-    case .typical: ["docker: {process: dockerd}", "proxy: {http: 'http://127.0.0.1/'}"]
-    case .scripts: scripts.map { "\($0.name): {script: \($0.command)}" }
+  private static func keepalivedScripts(for checks: Checks) -> [KeepalivedInstance.Script] {
+    let curl = "/usr/bin/curl --silent --fail \(checkedURL)"
+    return switch checks {
+    case .none: []
+    case .script: [.init(name: "trivial", command: TestbedNode.trivialScript, interval: "1", weight: weight)]
+    case .initHTTP: [.init(name: "http", command: curl, interval: "1", weight: weight)]
+    case .readme:
+      [
+        .init(name: "docker", command: "/usr/bin/pgrep dockerd", interval: "5", weight: 0),
+        .init(name: "proxy", command: curl, interval: "1", weight: 0),
+      ]
     }
   }
 
@@ -160,17 +178,21 @@ enum Contender: String, Sendable, CaseIterable, Codable {
       var instance = KeepalivedInstance(priorities: priorities, addresses: [setup.interfaceAddress(number)])
       instance.vrid = number + 1
       instance.interval = "\(Double(setup.intervalMs) / 1000)"
-      if setup.checks != .none {
-        instance.scripts = scripts.map { name, command in
-          let seconds = setup.checks == .readme && name == "docker" ? "5" : "1"
-          return KeepalivedInstance.Script(
-            name: name, command: command.joined(separator: " "), interval: seconds, weight: 0)
-        }
-      }
+      instance.scripts = keepalivedScripts(for: setup.checks)
       return instance
     }
     var file = KeepalivedFile(instances)
     if setup.virtualRouters > 1 { file.globals = settingsForManyRouters }
     return file
+  }
+}
+
+extension TestbedNode {
+  /// The path of a health check that always passes, and costs as little as a shell script can.
+  static let trivialScript: String = "/run/trivial"
+
+  func installTrivialScript() throws {
+    try write("#!/bin/sh\nexit 0\n", toRun: String(Self.trivialScript.trimmingPrefix("/run/")))
+    try require("chmod", ["755", Self.trivialScript])
   }
 }

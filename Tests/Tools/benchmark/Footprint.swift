@@ -2,23 +2,22 @@ import HostTools
 import NetworkTypes
 import Testbed
 
-/// The memory, threads, and CPU time that a daemon uses while nothing fails.
+/// The memory, threads, and CPU time that a daemon uses on one node while nothing fails.
 struct Footprint: Sendable, Encodable {
   var contender: Contender
   var setup: Contender.Setup
+  var node: String
   var role: Role
   var processes: Int
   var threads: Int
-  /// See ``ProcessFamily/residentKiB``.
+  /// See ``ProcessFamily/residentKiB()``.
   var residentKib: Int
   /// The share of one core.
   var processorShare: Double
 
-  enum Role: String, Sendable, Encodable, CaseIterable {
+  enum Role: String, Sendable, Encodable {
     case holder
     case standby
-
-    var node: String { self == .holder ? "n1" : "n2" }
   }
 
   /// Not counted: the nodes meet, and the holder repeats its announcements.
@@ -51,19 +50,21 @@ struct Footprint: Sendable, Encodable {
     defer { withExtendedLifetime((connections, requests)) {} }
     try await Task.sleep(for: warmUp)
 
-    func family(_ role: Role) throws -> ProcessFamily {
-      ProcessFamily(of: try cluster.daemon(role.node).processIdentifier)
-    }
+    let families = try testbed.nodes.map { ProcessFamily(of: try cluster.daemon($0.name).processIdentifier) }
+    let meters = try zip(testbed.nodes, families).map { node, family in try ProcessorMeter(for: family, on: node) }
     let earlierLogs = try standbys.map { try cluster.daemon($0).log }
     let begin = Instant.now()
-    let earlierTimes = try Role.allCases.map { try family($0).processorTime }
+    let earlierTimes = try meters.map { try $0.time() }
     try await Task.sleep(for: duration)
+    let elapsed = Instant.now() - begin
+    let shares = try zip(meters, earlierTimes).map { meter, earlierTime in (try meter.time() - earlierTime) / elapsed }
     for (standby, log) in zip(standbys, earlierLogs) { try requireIdle(standby, in: cluster, setup, since: log) }
-    return try zip(Role.allCases, earlierTimes).map { role, earlierTime in
-      let family = try family(role)
+    return try testbed.nodes.enumerated().map { index, node in
+      let family = families[index].survivors
       return Footprint(
-        contender: contender, setup: setup, role: role, processes: family.members.count, threads: family.threads,
-        residentKib: family.residentKiB, processorShare: (family.processorTime - earlierTime) / (.now() - begin))
+        contender: contender, setup: setup, node: node.name, role: standbys.contains(node.name) ? .standby : .holder,
+        processes: family.members.count, threads: family.threads, residentKib: try family.residentKiB(),
+        processorShare: shares[index])
     }
   }
 

@@ -12,6 +12,18 @@ struct MeasuredFileTests {
     #expect(text.contains("failover: true"))
   }
 
+  @Test("Only the set-up with a script has a health check", arguments: [Contender.Checks.none, .script])
+  func script(checks: Contender.Checks) throws {
+    let text = try Contender.clusterFile(Contender.Setup(checks: checks))
+    #expect(try ClusterFile.parse(text: text, fileName: "script").get().trackers.count == (checks == .script ? 1 : 0))
+  }
+
+  @Test("The file for timing commands is valid", arguments: [2, 20])
+  func commands(nodes: Int) throws {
+    let text = CommandTimer.clusterFile(nodes: nodes, addresses: 2)
+    #expect(try ClusterFile.parse(text: text, fileName: "commands").get().nodes.count == nodes)
+  }
+
   @Test("swarm.yaml fits the test bed")
   func readme() throws {
     let setup = Contender.Setup.readme

@@ -76,7 +76,7 @@ public enum ControlGroups {
   }
 
   /// The hierarchy of version 2. Nil if there is none or it is not writable, as in many containers.
-  static let unified = hierarchies.first { $0.fileSystem == "cgroup2" && access($0.path, W_OK) == 0 }?.path
+  public static let unified = hierarchies.first { $0.fileSystem == "cgroup2" && access($0.path, W_OK) == 0 }?.path
 
   /// The hierarchy whose groups have `pids.max`.
   static let withTaskLimits = hierarchies.map(\.path).first { path in
