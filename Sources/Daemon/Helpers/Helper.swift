@@ -129,7 +129,7 @@ extension Helper {
   }
 
   private mutating func start(_ job: Job, id: String, report: @escaping Report) throws(ControlFailure) {
-    let loop = CheckLoop.shared.executor
+    var loop: EpollLoop { CheckLoop.shared.executor }
     switch job {
     case .tracker(let digest, let wasUp, let mesh, let isQuiet):
       let tracker = try definitions.tracker(digest)

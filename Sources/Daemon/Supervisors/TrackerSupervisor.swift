@@ -224,6 +224,9 @@ final class TrackerSupervisor {
     running[report.name]?.isStalled = false
     if tracker.isStalled { context.reporter.statusChanged() }
     context.reporter.logger.debug("\(report.debugLine)")
+    // The helper does not know of this report, and would not repeat its last result soon.
+    let hasLostHelper = report.isHelperFault && tracker.lastReport?.isHelperFault != true
+    if hasLostHelper { context.helper(HelperKind(for: tracker.check)).recheck(jobID) }
     // This host may have joined a Swarm since the last report.
     watchMesh(for: tracker.check)
 

@@ -66,8 +66,7 @@ extension HTTPRequest {
   public func ask(
     within timeout: Duration, over persistent: PersistentConnection? = nil
   ) async throws(ConnectionFailure) -> HTTPResponse {
-    // Not on the event loop: reading the certificate authorities takes a while.
-    let settings = try tls?.currentSettings()
+    let settings = try await tls?.currentSettings()
     return try await ServiceEndpoint.result(within: timeout) { response in
       let pending = PendingRequest(request: self, keepsAlive: persistent != nil, response: response, stream: nil)
       if let open = try persistent?.acquire() {
@@ -89,7 +88,7 @@ extension HTTPRequest {
   ///
   /// - Parameter timeout: the limit until the response begins.
   public func stream(within timeout: Duration) async throws(ConnectionFailure) -> HTTPStream {
-    let settings = try tls?.currentSettings()
+    let settings = try await tls?.currentSettings()
     let connection = ServiceEndpoint.group.next().makePromise(of: (any Channel).self)
     // The watermarks count parts of the body, which have at most 64 KiB each.
     let body = BodyStream.makeSequence(

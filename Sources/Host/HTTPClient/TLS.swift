@@ -4,6 +4,7 @@
 
 import CLibssl
 import Glibc
+import HostTools
 import NIOCore
 import NetworkTypes
 import Synchronization
@@ -30,14 +31,30 @@ public struct TLSVerifier: Sendable {
   private static let maxSettingsAge = Duration.seconds(3600)
 
   /// The settings for a new session. The certificate authorities are read again after an hour, to include updates.
-  func currentSettings() throws(ConnectionFailure) -> TLSSettings {
+  func currentSettings() async throws(ConnectionFailure) -> TLSSettings {
     if let settings { return settings }
-    return try Self.shared.withLock { shared throws(ConnectionFailure) in
-      if let cached = shared[verifies], .now - cached.readAt < Self.maxSettingsAge { return cached.settings }
+    let cached = Self.shared.withLockIfAvailable { shared in Self.recentSettings(shared[verifies]) }
+    if case let settings?? = cached { return settings }
+    // Reading them takes a while, and the caller's thread runs other checks.
+    let result = await withCheckedContinuation { continuation in
+      HostThread.run { continuation.resume(returning: Result(catching: readSettings)) }
+    }
+    return try result.get()
+  }
+
+  private func readSettings() throws(ConnectionFailure) -> TLSSettings {
+    try Self.shared.withLock { shared throws(ConnectionFailure) in
+      if let settings = Self.recentSettings(shared[verifies]) { return settings }
       let settings = try TLSSettings(verifies: verifies)
       shared[verifies] = (settings, .now)
       return settings
     }
+  }
+
+  private static func recentSettings(_ entry: (settings: TLSSettings, readAt: ContinuousClock.Instant)?) -> TLSSettings?
+  {
+    guard let entry, .now - entry.readAt < maxSettingsAge else { return nil }
+    return entry.settings
   }
 
   /// The name in the certificate; nil if unknown, and then every certificate is rejected.

@@ -81,6 +81,7 @@ public actor CheckLoop: DescriptorWaiting {
       await withCheckedContinuation { continuation in
         waits[id] = Wait(descriptors: descriptors, deadline: deadline, continuation: continuation)
         nextDeadline = earliest(nextDeadline, deadline)
+        if Task.isCancelled { end(id, isReadable: false) }
       }
     } onCancel: {
       executor.execute { self.assumeIsolated { $0.end(id, isReadable: false) } }

@@ -16,10 +16,10 @@ public final class Run<Outcome: Sendable>: Sendable {
   private let state = Mutex(State())
   private let started = Instant.now()
 
-  /// Creates a run whose operation is given later, with ``start(_:)``.
+  /// Creates a run whose operation is given later, with ``start(on:_:)``.
   public init() {}
 
-  /// Starts `body` in a new task, which must not block.
+  /// Starts `body` in a new task.
   public convenience init(_ body: @escaping @Sendable () async -> Outcome) {
     self.init()
     start(body)
@@ -32,9 +32,11 @@ public final class Run<Outcome: Sendable>: Sendable {
   }
 
   /// Starts the operation of a run that was created without one.
-  public func start(_ body: @escaping @Sendable () async -> Outcome) {
+  ///
+  /// - Parameter executor: nil for the shared thread pool.
+  public func start(on executor: (any TaskExecutor)? = nil, _ body: @escaping @Sendable () async -> Outcome) {
     // Not a child task: its parent would have to wait for it, even if it cannot be cancelled.
-    let task = Task(executorPreference: CheckLoop.shared.executor) { self.end(await body()) }
+    let task = Task(executorPreference: executor) { self.end(await body()) }
     state.withLock { $0.task = task }
   }
 

@@ -24,7 +24,11 @@ struct ScriptExecution: Sendable {
   /// Runs the script. If the task is cancelled, its process group is killed.
   func result() async -> CheckResult {
     guard let user = script.user else {
-      await blocking { waitForFiles() }
+      await blocking {
+        // The first look-up of the name may block too.
+        _ = Account.ownName
+        waitForFiles()
+      }
       return await result(as: nil)
     }
     let validated = await blocking { validate(for: user) }

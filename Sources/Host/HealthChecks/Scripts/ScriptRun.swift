@@ -21,7 +21,7 @@ final class ScriptRun: Sendable {
   }
 
   init(_ execute: @escaping @Sendable (ScriptRun) async -> CheckResult) {
-    run.start { await execute(self) }
+    run.start(on: CheckLoop.shared.executor) { await execute(self) }
   }
 
   /// Waits for the script's result. Returns nil if the run has not ended at the timeout.
