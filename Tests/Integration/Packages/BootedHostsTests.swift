@@ -192,12 +192,16 @@ struct BootedHostsTests {
   @Test("The commands on the installation page work in the order of the page")
   func documentedCommands() async throws {
     let page = "\(Repository.root)/Packaging/Documentation/guides/Installation.md"
-    let blocks = try String(contentsOfFile: page, encoding: .utf8).split(separator: "```sh\n").dropFirst()
+    let text = try String(contentsOfFile: page, encoding: .utf8)
+    // ReleaseTests builds the package, and FirewallStepsTests adds and removes the firewall rules.
+    let start = try #require(text.firstRange(of: "## Install and start vipd"))
+    let end = try #require(text.firstRange(of: "## Uninstall"))
+    let blocks = String(text[start.upperBound..<end.lowerBound]).split(separator: "```sh\n").dropFirst()
     let lines = blocks.flatMap {
       $0.prefix(upTo: $0.firstRange(of: "```")?.lowerBound ?? $0.endIndex).split(separator: "\n")
     }
-    // ReleaseTests and PlaybookTests run these two.
-    let commands = lines.filter { !$0.hasPrefix("Packaging/build") && !$0.hasPrefix("ansible-playbook") }
+    // PlaybookTests runs this one.
+    let commands = lines.filter { !$0.hasPrefix("ansible-playbook") }
     #expect(commands.count >= 4)
     try await Testbed.with { testbed in
       let host = try await BootedHost.boot(on: testbed["n1"])

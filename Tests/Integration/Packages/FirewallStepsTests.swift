@@ -64,7 +64,10 @@ struct FirewallStepsTests {
         try standby.must("sh", "-ec", commands)
         try await expectOpen(standby)
         #expect(try !isServiceOpenToPeer(in: testbed), "\(firewall.program)")
-        for undo in try Self.blocks(of: "guides/Uninstalling", with: firewall.program) where undo.contains("udp") {
+        // The guide first adds the rules, and later removes them.
+        let guide = try Self.blocks(of: "guides/Installation", with: firewall.program)
+        #expect(guide.first == commands, "\(firewall.program)")
+        for undo in guide.dropFirst() where undo.contains("udp") {
           try standby.must("sh", "-ec", undo)
         }
         try standby.must("sh", "-ec", firewall.stop)
