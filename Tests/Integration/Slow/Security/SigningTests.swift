@@ -10,8 +10,8 @@ import Testing
 struct SigningTests {
   @Test("The guide's commands leave one private key on each node, even if they are typed in /etc/vipd")
   func recipe() async throws {
-    let page = try #require(try DocumentationPage.all().first { $0.name == "Signing.md" })
-    let commands = try DocumentationPage.block(of: page.name, with: "openssl rand")
+    let page = try #require(try DocumentationPage.all().first { $0.name == "Keys.md" })
+    let commands = try DocumentationPage.block(of: page.name, with: "/etc/vipd/signing-key)")
     try await Testbed.with(PageReader.Environment.nginx.layout) { testbed in
       let reader = try PageReader(testbed, .nginx)
       try await reader.prepare()
