@@ -6,7 +6,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-/// The recipes of Clouds.md and Notifications.md against stubs of the APIs, which are slow and limit the rate, on a
+/// The recipes of Clouds.md and Monitoring.md against stubs of the APIs, which are slow and limit the rate, on a
 /// routed network that drops forged sources.
 @Suite("Clouds and chat messages", .secondTier, .runsClusters, .printsDaemonLogs)
 struct CloudTests {
@@ -155,8 +155,8 @@ struct CloudTests {
 
   @Test("The mail example delivers the status")
   func mail() async throws {
-    let script = try DocumentationPage.block(of: "Notifications.md", with: "smtp://")
-    let hook = try DocumentationPage.block(of: "Notifications.md", with: "vipd-mail]")
+    let script = try DocumentationPage.block(of: "Monitoring.md", with: "smtp://")
+    let hook = try DocumentationPage.block(of: "Monitoring.md", with: "vipd-mail]")
     let file = ClusterFile().text(for: .lan(nodes: 2)) + "\n" + hook.replacing("/usr/local/bin", with: "/run")
     try await Cluster.with(text: file, on: .lan(nodes: 2), daemons: false) { cluster in
       let relay = try cluster["n1"].spawn("/usr/bin/python3", ["-c", Self.relay])

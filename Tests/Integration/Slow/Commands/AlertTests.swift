@@ -6,7 +6,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-/// The examples of Notifications.md with real daemons and a real receiver: the last alert agrees with the status.
+/// The examples of Monitoring.md with real daemons and a real receiver: the last alert agrees with the status.
 @Suite("Alerts", .secondTier, .runsClusters, .printsDaemonLogs)
 struct AlertTests {
   private static let allIsWell = "OK. 10.0.10.39 is on n1."
@@ -84,7 +84,7 @@ struct AlertTests {
 
   @Test("The dead man's switch gets the probe's result")
   func deadMansSwitch() async throws {
-    let crontab = try DocumentationPage.block(of: "Notifications.md", with: "hc-ping.com")
+    let crontab = try DocumentationPage.block(of: "Monitoring.md", with: "hc-ping.com")
     try await Phone.with(example: "ntfy.sh") { cluster, phone in
       let command = crontab.replacing("* * * * * root ", with: "").replacing("https://hc-ping.com", with: Phone.url)
       let probe = "\(try Programs.beside("vipctl").shellWord) probe"
@@ -105,7 +105,7 @@ private struct Phone {
   static func with(example host: String, _ body: (Cluster, Phone) async throws -> Void) async throws {
     var file = ClusterFile(trackers: ["proxy": "script: [/usr/bin/test, '!', -e, /run/broken], timeout: 10s"])
     file.priorities = nil
-    let alerts = try DocumentationPage.block(of: "Notifications.md", with: "https://\(host)")
+    let alerts = try DocumentationPage.block(of: "Monitoring.md", with: "https://\(host)")
       .replacing("https://\(host)", with: url).replacing("/etc/vipd", with: "/run")
     try await Cluster.with(text: file.text(for: .lan()) + "\n" + alerts, daemons: false) { cluster in
       let phone = Phone(cluster: cluster, receiver: try AlertReceiver(on: cluster["client"]))

@@ -165,7 +165,7 @@ struct ForeignTextTests {
   }
 
   private func runDeadMansSwitch(on node: TestbedNode) throws {
-    let command = try DocumentationPage.block(of: "Notifications.md", with: "hc-ping.com")
+    let command = try DocumentationPage.block(of: "Monitoring.md", with: "hc-ping.com")
       .replacing("* * * * * root ", with: "")
       .replacing("https://hc-ping.com", with: "http://10.0.10.250:82")
       .replacing("vipctl", with: Programs.beside("vipctl").shellWord)
