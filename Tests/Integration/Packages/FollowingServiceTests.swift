@@ -1,4 +1,4 @@
-// The recipe "Run a service on the holder" of guides/Following.md, as it is printed there, on two hosts that run systemd.
+// The recipe "Run a service on the holder" of guides/Hooks.md, as it is printed there, on two hosts that run systemd.
 
 import FoundationEssentials
 import Repository
@@ -115,7 +115,7 @@ struct FollowingServiceTests {
 
   private func clusterFile() throws -> String {
     let guide = try String(
-      contentsOfFile: "\(Repository.root)/Packaging/Documentation/guides/Following.md", encoding: .utf8)
+      contentsOfFile: "\(Repository.root)/Packaging/Documentation/guides/Hooks.md", encoding: .utf8)
     let recipe = try #require(guide.split(separator: "```").first { $0.hasPrefix("yaml\ntrackers:") })
     return """
       cluster: hosts
