@@ -8,7 +8,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-/// The recipe of Databases.md on real Patroni, etcd, and PostgreSQL.
+/// The recipe "Databases" of HealthChecks.md on real Patroni, etcd, and PostgreSQL.
 @Suite("Patroni", .secondTier, .runsClusters, .printsDaemonLogs)
 struct PatroniTests {
   @Test("With Patroni, a switchover, a partition, and a death lose no acknowledged write")
@@ -17,7 +17,7 @@ struct PatroniTests {
       nodes: (1...3).map { .init("db\($0)", [.init(addresses: ["192.168.20.3\($0)/24"])]) },
       client: .init("client", [.init(addresses: ["192.168.20.250/24"])]))
     try await Cluster.with(
-      text: DocumentationPage.block(of: "Databases.md", with: "virtual_routers:"), on: hosts, services: false
+      text: DocumentationPage.block(of: "HealthChecks.md", with: "cluster: db"), on: hosts, services: false
     ) { cluster in
       let database = try await Patroni(in: cluster)
       let watch = try HolderWatch(cluster.testbed)
