@@ -5,7 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
-/// The scripts of Clouds.md against a stub of both APIs, whose actions take time and can fail after they were accepted.
+/// The cloud scripts of Networks.md against a stub of both APIs, whose accepted actions take time and can fail.
 @Suite("Cloud scripts", .secondTier, .runsClusters, .printsDaemonLogs)
 struct CloudScriptTests {
   private static let providers: [String] = ["api.hetzner.cloud", "api.digitalocean.com"]
@@ -60,9 +60,9 @@ struct CloudScriptTests {
   private func withCloud(
     _ provider: String, setUp: String = "true", _ body: (Cluster, _ api: NodeProcess) async throws -> Void
   ) async throws {
-    let file = try DocumentationPage.block(of: "Clouds.md", with: "cluster: web")
+    let file = try DocumentationPage.block(of: "Networks.md", with: "cluster: web")
       .replacing("/usr/local/sbin", with: "/run")
-    let script = try DocumentationPage.block(of: "Clouds.md", with: "url=https://\(provider)")
+    let script = try DocumentationPage.block(of: "Networks.md", with: "url=https://\(provider)")
       .replacing("https://\(provider)", with: "http://10.0.3.1:8080").replacing("/etc/vipd", with: "/run")
     try await Cluster.with(text: file, on: RoutedTests.layout, daemons: false) { cluster in
       try cluster["router"].perform("sysctl -qw net.ipv4.ip_forward=1", setUp)

@@ -6,7 +6,7 @@ import TextOutput
 
 @testable import ClusterSupport
 
-/// The recipes of Clouds.md and Monitoring.md against stubs of the APIs, which are slow and limit the rate, on a
+/// The recipes of Networks.md and Monitoring.md against stubs of the APIs, which are slow and limit the rate, on a
 /// routed network that drops forged sources.
 @Suite("Clouds and chat messages", .secondTier, .runsClusters, .printsDaemonLogs)
 struct CloudTests {
@@ -60,12 +60,12 @@ struct CloudTests {
       + #"body: '{"text": "${address} is on ${node}: ${reason}"}'"#,
   ]
 
-  /// The cluster file of Clouds.md, with these entries under `notify`.
+  /// The cluster file of "Clouds" in Networks.md, with these entries under `notify`.
   private func file(with services: [String]) throws -> String {
-    let whole = try DocumentationPage.block(of: "Clouds.md", with: "cluster: web")
+    let whole = try DocumentationPage.block(of: "Networks.md", with: "cluster: web")
     let entries = try services.map { name in
       if let message = Self.chatMessages[name] { return "      - {http: {\(message)}, retry: false}\n" }
-      return try DocumentationPage.block(of: "Clouds.md", with: name)
+      return try DocumentationPage.block(of: "Networks.md", with: name)
     }
     return (whole.replacing(/(?s)notify:\n.*/, with: "timeout: 20s\n    notify:\n") + entries.joined())
       .replacing(#/https://[\w.]+/#, with: "http://10.0.3.1:8080").replacing("/etc/vipd", with: "/run")

@@ -5,7 +5,7 @@ import Testing
 @testable import ClusterSupport
 @testable import Status
 
-/// The recipe of Routed.md: two nodes in different subnets, each with FRR, and an FRR router between them and the
+/// The BGP recipe of Networks.md: two nodes in different subnets, each with FRR, and an FRR router between them and the
 /// client.
 @Suite("Routed networks", .secondTier, .runsClusters, .printsDaemonLogs)
 struct RoutedTests {
@@ -17,7 +17,7 @@ struct RoutedTests {
     ], client: .init("client", [.init(network: "rack3", addresses: ["10.0.3.100/24"])]))
 
   private static func block(with text: String) throws -> String {
-    try DocumentationPage.block(of: "Routed.md", with: text)
+    try DocumentationPage.block(of: "Networks.md", with: text)
   }
 
   private func startFRR(on node: TestbedNode, _ configuration: String) throws {
@@ -38,7 +38,7 @@ struct RoutedTests {
     "FRR announces the address that vipd installs: after a drain, `kill -9`, and the death of a host, clients reach the other node"
   )
   func bgp() async throws {
-    try await Cluster.with(text: Self.block(with: "virtual_routers:"), on: Self.layout, daemons: false) { cluster in
+    try await Cluster.with(text: Self.block(with: "cluster: racks"), on: Self.layout, daemons: false) { cluster in
       let router = cluster["router"]
       try router.perform("echo 1 > /proc/sys/net/ipv4/ip_forward")
       try cluster.testbed.client.perform("ip route add default via 10.0.3.1")
