@@ -90,8 +90,9 @@ public enum Timing {
 
   // MARK: Leases
 
-  /// The shortest lease. It ends when a peer takes over at the default interval. Leases.md has the measurements of 2,
-  /// 3, and 4 s.
+  /// The shortest lease. It ends when a peer takes over at the default interval. With 2 s, a stall of 2 s drops
+  /// connections, and a killed vipd leaves a gap of over a second. With 4 s, two hosts have the address for about a
+  /// second if the successor runs keepalived, or if its ARP requests do not reach the old holder.
   public static let minLease = Duration.seconds(3)
   /// The time that the kernel gets to install the addresses. On a busy host, the installation may take more than half a
   /// second.
