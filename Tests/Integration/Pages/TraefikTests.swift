@@ -208,7 +208,7 @@ private struct Managers {
     try await awaitStatus(saying: "OK", "main swarm1")
     try await client.awaitService()
     _ = try await client.finish()
-    // Traefik's random backoff can outlast the failback delay, and it responds with 404 until then. See Faults.md.
+    // Traefik's random backoff can outlast the failback delay, and it responds with 404 until then. See Limits.md.
     let failures = client.failures.split(separator: "\n")
     #expect(failures.allSatisfy { $0.contains("404 page not found") }, "\(client.failures)\n\(logs)")
   }

@@ -5,7 +5,7 @@ import Testing
 
 @testable import ClusterSupport
 
-/// Runs the cluster file of Faults.md with a real etcd member on each node.
+/// Runs the cluster file of Limits.md with a real etcd member on each node.
 @Suite("etcd", .secondTier, .runsClusters, .printsDaemonLogs)
 struct EtcdTests {
   private static let virtualAddress = "192.168.20.41"
@@ -18,7 +18,7 @@ struct EtcdTests {
     let hosts = TestbedLayout(
       nodes: Self.members.map { .init($0.name, [.init(addresses: ["\($0.address)/24"])]) },
       client: .init("client", [.init(addresses: ["192.168.20.250/24"])]))
-    let file = try DocumentationPage.block(of: "Faults.md", with: "2379/health")
+    let file = try DocumentationPage.block(of: "Limits.md", with: "2379/health")
     try await Cluster.with(text: file, on: hosts, services: false) { cluster in
       try startEtcd(in: cluster)
       var holders: [String] = []

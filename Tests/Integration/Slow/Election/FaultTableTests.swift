@@ -35,7 +35,7 @@ struct FaultTableTests {
   func row(_ row: FaultTableRow) async throws { try await row.expectMoves() }
 
   /// At the end of a lease, n2 is only 30 ms ahead of n3, however far apart their priorities are. If a busy machine
-  /// delays n2, n3 takes over before it, or at the same time. Leases.md names that limit, and the scenario
+  /// delays n2, n3 takes over before it, or at the same time. Limits.md names that limit, and the scenario
   /// `successor-stalls-as-the-lease-ends` tests the order. With two nodes, there is no exception.
   @Test("A fault that outlasts the lease moves the address once, and back", arguments: leaseRows, [2, 3])
   func leaseRow(_ row: FaultTableRow, nodes: Int) async throws {
