@@ -1,4 +1,4 @@
-// What the process that reads packets asks of a helper, and what it gets back. `Processes.md` has the design.
+// What the process that reads packets asks of a helper, and what it gets back. `Security.md` has the design.
 //
 // A job is a state, not an event: a helper that was started again gets all jobs again. A job has no commands, only the
 // digest of a part of the cluster file, which the helper reads itself. So a vipd that an attacker controls cannot

@@ -46,13 +46,13 @@ struct SwarmServiceTests {
 
   /// From the documentation. They include the volume for the history.
   private static func strictOptions() throws -> String {
-    let page = try #require(try DocumentationPage.all().first { $0.name == "Processes.md" })
+    let page = try #require(try DocumentationPage.all().first { $0.name == "Container.md" })
     return String(try #require(page.text.firstMatch(of: /(?s)(--read-only.*?)--mount type=bind/)).output.1)
   }
 
   @Test("The documented updates of a service without a stack replace its image, and its key twice")
   func documentedUpdates() async throws {
-    let page = try #require(try DocumentationPage.all().first { $0.name == "Processes.md" })
+    let page = try #require(try DocumentationPage.all().first { $0.name == "Container.md" })
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       let swarm = SwarmHosts(testbed)
       try await swarm.join("n1")
