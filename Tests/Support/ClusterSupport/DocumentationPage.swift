@@ -105,10 +105,10 @@ extension DocumentationPage {
   /// The name of the repository's README among the pages.
   static let readme = "../README.md"
 
-  /// The cluster file of the README, without its two optional lines.
+  /// The cluster file of the README.
   static func readmeFile() throws -> String { try block(of: readme, with: "virtual_routers:") }
 
-  /// The cluster file of the README, with its two optional lines.
+  /// The cluster file of the README, with the first tutorial's two optional lines.
   static func swarmExample() throws -> String { try example("swarm.yaml") }
 
   static func example(_ name: String) throws -> String {

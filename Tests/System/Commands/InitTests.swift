@@ -39,20 +39,22 @@ struct InitTests {
   }
 
   @Test(
-    "The README's command writes the README's cluster, and `--keep-connections` adds its optional lines",
+    "The README's command writes the README's cluster, and `--keep-connections` adds the optional lines",
     arguments: [3, 2], [false, true])
   func traefik(nodeCount: Int, keepsConnections: Bool) async throws {
-    var command = try DocumentationPage.block(of: DocumentationPage.readme, with: "vipctl init")
+    let block = try DocumentationPage.block(of: DocumentationPage.readme, with: "vipctl init")
+    let lines = block.replacing("\\\n", with: "").split(separator: "\n").map(String.init)
+    var command: String = try #require(lines.first { $0.hasPrefix("vipctl init") })
     var expected = try DocumentationPage.readmeFile()
     if keepsConnections {
       command += " --keep-connections"
-      expected += try DocumentationPage.block(of: DocumentationPage.readme, with: "connections: keep")
+      expected = try DocumentationPage.swarmExample()
     }
     if nodeCount == 2 {
       command.replace(",swarm3=192.168.20.33", with: "")
       expected.replace(/.*swarm3.*\n/, with: "")
     }
-    let arguments = command.split { $0.isWhitespace || $0 == "\\" }.dropFirst(2).map(String.init)
+    let arguments = command.split { $0.isWhitespace }.dropFirst(2).map(String.init)
     try await Testbed.with(.lan(nodes: 1)) { testbed in
       let result = try initialize(arguments, on: testbed["n1"])
       #expect(result.status.isSuccess, "\(result)")

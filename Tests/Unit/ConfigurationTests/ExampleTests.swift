@@ -26,18 +26,20 @@ import VRRP
     }
   }
 
-  /// `Packaging/rehearse` and the README's screenshot use that example too.
+  /// `Packaging/rehearse` and the tutorial's screenshot use that example too.
   @Test(
-    "The Swarm example is the file of the README and of the first tutorial, plus their two optional lines",
+    "The Swarm example is the file of the README and of the first tutorial, plus its two optional lines",
     arguments: ["README.md", "Packaging/Documentation/tutorials/SwarmManagers.md"])
   func isTheSame(page: String) throws {
     let text = try String(contentsOfFile: "\(Repository.root)/\(page)", encoding: .utf8)
     let lines = text.split(separator: "\n")
     let start = try #require(lines.lastIndex { $0.hasPrefix("cluster: ") })
     let file = lines[start...].prefix { $0 != "```" }
-    let optionalStart = try #require(lines.firstIndex { $0.hasPrefix("    connections: keep") })
-    #expect(optionalStart > file.endIndex, "the first file must be safe on every network")
-    let example = Array(file) + lines[optionalStart...].prefix(2)
+    #expect(file.allSatisfy { !$0.contains("connections: keep") }, "the first file must be safe on every network")
+    let tutorialPath = "\(Repository.root)/Packaging/Documentation/tutorials/SwarmManagers.md"
+    let tutorial = try String(contentsOfFile: tutorialPath, encoding: .utf8).split(separator: "\n")
+    let optionalStart = try #require(tutorial.firstIndex { $0.hasPrefix("    connections: keep") })
+    let example = Array(file) + tutorial[optionalStart...].prefix(2)
     let cluster = try ClusterFile.parse(text: example.joined(separator: "\n") + "\n", fileName: page).get()
     #expect(try cluster == load(example: "swarm").get())
   }

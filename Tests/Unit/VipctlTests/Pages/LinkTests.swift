@@ -44,11 +44,11 @@ import Testing
     }
   }
 
-  @Test("The index lists each page")
+  @Test("The README lists each page")
   func pagesAreListed() throws {
-    let listed = try targets(of: "\(Self.documentation)/README.md") + ["README.md"]
+    let listed = try targets(of: "./README.md").map(String.init)
     for file in try Self.files(in: Self.documentation) where file.hasSuffix(".md") {
-      #expect(listed.contains { name in file.hasSuffix("/\(name)") }, "\(file)")
+      #expect(listed.contains(file), "\(file)")
     }
   }
 
