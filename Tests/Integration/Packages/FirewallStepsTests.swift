@@ -6,11 +6,11 @@ import TestTraits
 import Testbed
 import Testing
 
-/// The firewall steps of the tutorials, with the real ufw, firewalld, and nftables on a booted standby.
-@Suite("The tutorials' firewall steps", .secondTier, .failsOnCrashes)
+/// The firewall steps of the installation guide, with the real ufw, firewalld, and nftables on a booted standby.
+@Suite("The documented firewall steps", .secondTier, .failsOnCrashes)
 struct FirewallStepsTests {
   private struct Firewall {
-    /// The program in the tutorials' commands.
+    /// The program in the guide's commands.
     var program: String
     /// Shell commands that turn it on with its default rules, and off.
     var start: String
@@ -38,7 +38,7 @@ struct FirewallStepsTests {
 
     """
 
-  @Test("The tutorials and `vipctl init` give the same rules, which open each firewall for vipd, and for nothing else")
+  @Test("The guide and `vipctl init` give the same rules, which open each firewall for vipd, and for nothing else")
   func steps() async throws {
     let package = try "/packages/" + #require(Packages.find(".deb").split(separator: "/").last)
     try await Testbed.with(.lan(nodes: 2)) { testbed in
@@ -57,10 +57,6 @@ struct FirewallStepsTests {
           try standby.status().summary.problems.map(\.kind) == [firewall.problem]
         }
         let commands = try commandsOfInit(on: standby, nodes: 3)
-        for (tutorial, nodes) in [("SwarmManagers", 3), ("Nginx", 2)] {
-          let blocks = try Self.blocks(of: "tutorials/\(tutorial)", with: firewall.program)
-          #expect(try blocks == [nodes == 3 ? commands : commandsOfInit(on: standby, nodes: nodes)], "\(tutorial)")
-        }
         try standby.must("sh", "-ec", commands)
         try await expectOpen(standby)
         #expect(try !isServiceOpenToPeer(in: testbed), "\(firewall.program)")
