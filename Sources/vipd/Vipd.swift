@@ -24,7 +24,7 @@ struct Vipd: ParsableCommand {
     discussion: """
       Runs in the foreground, logs to standard error, and participates in the elections of the cluster file. \
       SIGTERM makes it hand over its addresses and exit; SIGHUP reloads the file, which moves an address only if the new file calls for that. SIGUSR2 makes it exit for a restart: \
-      if the next vipd starts within the lease, normally no address moves. `vipctl status` shows its state.
+      if the next vipd starts within the lease, normally no address moves.
       """,
     version: "vipd \(vipdVersion)")
 

@@ -220,6 +220,12 @@ import TextOutput
     }
   }
 
+  @Test("A command that TCP refuses does not list --url", arguments: ["drain", "move", "resume", "reload"])
+  func hidesURL(command: String) async throws {
+    let help = try await vipctl("help", command)
+    #expect(help.output.contains("--control") && !help.output.contains("--url"))
+  }
+
   @Test("Invalid options exit with 64 and the usage")
   func invalidOptions() async throws {
     for arguments in [

@@ -12,13 +12,13 @@ struct CheckCommand: AsyncParsableCommand {
     commandName: "check",
     abstract: "Check cluster files, and summarize what they do.",
     discussion: """
-      For every file, prints errors as file:line:column, and warns about valid settings that are probably mistakes, for example a weight that can \
-      never move an address, or a script that cannot start on this node. It runs no health check, and needs no running vipd. \
+      For every file, prints errors as file:line:column, and warns about valid settings that are probably mistakes. \
+      It runs no health check, and needs no running vipd. \
       It rejects a node whose address is only on lo or a dummy interface, although vipd would wait for that to change.
 
       For the installed file, \(ClusterFile.standardPath), it also examines this host. It is an error if vipd or a helper could not use \
       that file, the cluster key, or a signing key's file after a restart. It warns if this host is not exactly one node, if an `interface` is missing, \
-      or if a check's host name resolves to the virtual address. Any other file is a draft, and gets none of these tests.
+      or if a check's host name resolves to the virtual address.
 
       Only root can test permissions. The tests follow the files of vipd's unit, so run `systemctl daemon-reload` after an edit. They skip \
       `control.socket`, credentials with encryption or a specifier, and files that a drop-in may provide, as with BindPaths.

@@ -6,7 +6,7 @@ import TextOutput
 struct ColorOptions: ParsableArguments {
   @Option(
     help: ArgumentHelp(
-      "Colors: auto, always or never.",
+      "When to use colors.",
       discussion: "auto: on a terminal, unless the environment has NO_COLOR or TERM=dumb.", valueName: "when"))
   var color: When = .auto
 

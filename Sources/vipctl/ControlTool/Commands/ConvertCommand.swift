@@ -17,10 +17,8 @@ struct ConvertCommand: ParsableCommand {
       Pass each host's file as NAME=FILE, or as FILE if its router_id is the name. If one file serves all hosts (with @NAME in \
       front of lines), pass it for each host: swarm1=keepalived.conf swarm2=keepalived.conf.
 
-      Prints the cluster file on standard output. Prints settings that have no equivalent, with \
-      their position and what to do about them, on standard error. Run `vipctl check` on the result.
-
-      Exit codes: 0 success; 1 no cluster file could be generated, with the reason on standard error; 64 usage error.
+      Prints the cluster file, and on standard error the settings that have no equivalent. Run `vipctl check` on \
+      the result.
       """)
 
   @Argument(

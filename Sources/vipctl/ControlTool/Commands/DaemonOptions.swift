@@ -9,11 +9,14 @@ import NetworkTypes
 struct DaemonOptions: ParsableArguments {
   static let standardTimeout: Duration = .seconds(2)
 
+  static var timeoutHelp: ArgumentHelp {
+    ArgumentHelp(
+      "Wait this long for vipd, except for a reload, drain, or move. \(TimeSpan.examples)", valueName: "time")
+  }
+
   @OptionGroup var address: DaemonAddress
 
-  @Option(
-    help: ArgumentHelp(
-      "Wait this long for vipd, except for a reload, drain, or move. \(TimeSpan.examples)", valueName: "time"))
+  @Option(help: DaemonOptions.timeoutHelp)
   var timeout = TimeSpan(standardTimeout)
 
   mutating func validate() throws { try timeout.require(atLeast: .milliseconds(1), for: "--timeout") }
@@ -26,16 +29,42 @@ struct DaemonOptions: ParsableArguments {
   }
 }
 
+/// The options for connecting to vipd with a command that changes something.
+struct DaemonCommandOptions: ParsableArguments {
+  @Option(help: DaemonAddress.controlHelp)
+  var control: String?
+
+  /// vipd refuses commands over TCP. The option is still accepted, because vipd's refusal says what to do instead.
+  @Option(help: .hidden)
+  var url: ServiceEndpoint?
+
+  @Option(help: DaemonOptions.timeoutHelp)
+  var timeout = TimeSpan(DaemonOptions.standardTimeout)
+
+  mutating func validate() throws {
+    try DaemonAddress.requireAtMostOne(control: control, url: url)
+    try timeout.require(atLeast: .milliseconds(1), for: "--timeout")
+  }
+
+  var client: ControlClient {
+    let endpoint = url ?? DaemonAddress.socket(control: control, socketOfFile: DaemonAddress.socketOfInstalledFile)
+    return ControlClient(endpoint: endpoint, timeout: timeout.duration)
+  }
+}
+
 /// The options that say where vipd listens.
 struct DaemonAddress: ParsableArguments {
   static let standardSocket = "/run/vipd/vipd.sock"
 
-  @Option(
-    help: ArgumentHelp(
+  static var controlHelp: ArgumentHelp {
+    ArgumentHelp(
       "The path of vipd's control socket.",
       discussion: "Default: the environment variable VIPD_SOCKET, control.socket in \(ClusterFile.standardPath), or "
         + "\(DaemonAddress.standardSocket).",
-      valueName: "path"))
+      valueName: "path")
+  }
+
+  @Option(help: DaemonAddress.controlHelp)
   var control: String?
 
   @Option(
@@ -44,17 +73,26 @@ struct DaemonAddress: ParsableArguments {
       discussion: "This is the address in the cluster file's control.listen.", valueName: "url"))
   var url: ServiceEndpoint?
 
-  mutating func validate() throws {
-    guard control == nil || url == nil else { throw ValidationError("specify either --control or --url, not both") }
-  }
+  mutating func validate() throws { try Self.requireAtMostOne(control: control, url: url) }
 
-  var endpoint: ServiceEndpoint {
-    endpoint(socketOfFile: try? ClusterFile.load(path: ClusterFile.standardPath).controlSocket)
-  }
+  var endpoint: ServiceEndpoint { endpoint(socketOfFile: Self.socketOfInstalledFile) }
 
   /// - Parameter socketOfFile: the cluster file's `control.socket`, which applies if no option names one.
   func endpoint(socketOfFile: @autoclosure () -> String?) -> ServiceEndpoint {
-    url ?? .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? socketOfFile() ?? Self.standardSocket)
+    if let url { return url }
+    return Self.socket(control: control, socketOfFile: socketOfFile())
+  }
+
+  fileprivate static func requireAtMostOne(control: String?, url: ServiceEndpoint?) throws {
+    guard control == nil || url == nil else { throw ValidationError("specify either --control or --url, not both") }
+  }
+
+  fileprivate static var socketOfInstalledFile: String? {
+    try? ClusterFile.load(path: ClusterFile.standardPath).controlSocket
+  }
+
+  fileprivate static func socket(control: String?, socketOfFile: @autoclosure () -> String?) -> ServiceEndpoint {
+    .unix(path: control ?? Terminal.variable("VIPD_SOCKET") ?? socketOfFile() ?? Self.standardSocket)
   }
 }
 

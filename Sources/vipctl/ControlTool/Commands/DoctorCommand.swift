@@ -17,7 +17,7 @@ struct DoctorCommand: AsyncParsableCommand {
     abstract: "Find problems that can break failover, and suggest fixes.",
     discussion: """
       Checks capabilities, kernel settings, networkd and NetworkManager. Listens on the network for other routers with the cluster's \
-      VRIDs, and for peers with different settings. Queries vipd, if it is running, for the state of the other nodes. \
+      VRIDs, and for peers with different settings. Asks vipd about the other nodes. \
       If vipd is not running, this command runs each health check once, including your scripts. It always sends the request of a passing `http` check on loopback, to detect a redirect. It does both only if nobody but you and root can change the cluster file. It changes nothing itself, except that the interface is promiscuous while it listens. \
       Some checks need root.
 

@@ -44,7 +44,7 @@ struct DrainCommand: AsyncParsableCommand {
     help: ArgumentHelp("Wait until the last open connection has closed, up to this time limit.", valueName: "limit"))
   var wait: TimeSpan?
 
-  @OptionGroup var daemon: DaemonOptions
+  @OptionGroup var daemon: DaemonCommandOptions
 
   func validate() throws {
     try duration?.require(atLeast: .seconds(1), for: "--for")

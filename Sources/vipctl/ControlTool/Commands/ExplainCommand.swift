@@ -11,8 +11,6 @@ struct ExplainCommand: ParsableCommand {
     abstract: "Show what a key of the cluster file means.",
     discussion: """
       A key is named by its path: `virtual_routers.lease`, `trackers.http.body`.
-
-      Exit codes: 0 success; 1 no such key; 64 usage error.
       """)
 
   @Argument(help: ArgumentHelp("The key's path. Default: all keys.", valueName: "path"))
@@ -20,7 +18,7 @@ struct ExplainCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "Print the whole reference as a document: markdown, or man for vipd.yaml(5).", valueName: "format"))
+      "Print the whole reference.", valueName: "format"))
   var document: Document?
 
   enum Document: String, ExpressibleByArgument, CaseIterable, Sendable {

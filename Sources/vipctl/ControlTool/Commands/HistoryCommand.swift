@@ -10,7 +10,7 @@ struct HistoryCommand: AsyncParsableCommand {
     commandName: "history",
     abstract: "Show when the addresses moved, and why.",
     discussion: """
-      vipd keeps the last 1,000 moves and the latest transitions of all nodes, across restarts and reboots. The latest is printed last.
+      vipd keeps the last 1,000 moves and the latest transitions of all nodes, across restarts and reboots.
 
       It also shows outages, and when an address lost and regained its ready standby for at least 5 s. These entries do not count as moves.
       """)

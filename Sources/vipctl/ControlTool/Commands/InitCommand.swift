@@ -19,7 +19,8 @@ struct InitCommand: AsyncParsableCommand {
 
       Example: vipctl init 192.168.20.10/24 --nodes web1=192.168.20.11,web2=192.168.20.12 --check https://www.example.com/ --check tcp=443
 
-      Give one URL for each site that matters, as a browser shows it after all redirects. Without HTTPS, write http:// and tcp=80. In the file, add \
+      Give one URL for each site that matters, as a browser shows it after all redirects. Each node sends the request \
+      to its own server. Without HTTPS, write http:// and tcp=80. In the file, add \
       `verify: false` to a check for a self-signed certificate, a private authority, or a CDN's origin certificate. Add `body` if a broken site can answer with 200 or a redirect.
       """)
 

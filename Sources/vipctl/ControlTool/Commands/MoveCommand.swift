@@ -23,7 +23,7 @@ struct MoveCommand: AsyncParsableCommand {
   @Argument(help: "The virtual routers, by name or address. Default: all that both nodes are in.")
   var addresses: [String] = []
 
-  @OptionGroup var daemon: DaemonOptions
+  @OptionGroup var daemon: DaemonCommandOptions
 
   func validate() throws {
     for word in [node] + addresses where !word.allSatisfy(Self.isAllowedInArgument) {

@@ -12,8 +12,7 @@ struct ReloadCommand: AsyncParsableCommand {
     discussion: """
       vipd first runs each new or changed health check. It refuses the file, and keeps its configuration, if the file \
       has errors, if a new address belongs to another host, or if a check fails that is new or has passed so far. A \
-      new check may fail on a drained node, and with `primary`. Exits with 1 if the file is refused. Warnings about \
-      the file go to standard error.
+      new check may fail on a drained node, and with `primary`. Warnings go to standard error.
       """)
 
   @Flag(
@@ -33,7 +32,7 @@ struct ReloadCommand: AsyncParsableCommand {
   @Flag(help: .private)
   var staged: Bool = false
 
-  @OptionGroup var daemon: DaemonOptions
+  @OptionGroup var daemon: DaemonCommandOptions
 
   func run() async throws {
     let confirmation: ControlConfirmation

@@ -8,7 +8,7 @@ struct ResumeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "resume", abstract: "End a drain, a demotion, or a move, and return this node to normal operation.")
 
-  @OptionGroup var daemon: DaemonOptions
+  @OptionGroup var daemon: DaemonCommandOptions
 
   func run() async throws {
     Terminal.write(printable(try await daemon.client.resume()) + "\n")

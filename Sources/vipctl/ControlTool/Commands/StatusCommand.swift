@@ -11,8 +11,8 @@ struct StatusCommand: AsyncParsableCommand {
       An address is held if a kernel has it, passes its checks (state `healthy`) if they pass there, and is reachable if another node has just received \
       a response from it, which requires `verify` in the cluster file.
 
-      Shows what this node knows. With --details, it also shows the elections, the trackers, and what the other nodes send. A Backup \
-      sends no advertisements, so "never" heard is normal for a peer that has not been Active since this vipd started.
+      Shows what this node knows. A Backup sends no advertisements, so "never" heard is normal for a peer that has \
+      not been Active since this vipd started.
       """)
 
   @Flag(help: "Also show the elections, the trackers, and the peers.")

@@ -21,7 +21,7 @@ struct TimeSpan: Sendable {
 
 extension TimeSpan: ExpressibleByArgument {
   /// A sentence for the help of each option that takes a duration.
-  static let examples = "A number with its unit, such as 500ms, 90s, 30m, or 2h."
+  static let examples = "For example: 500ms, 90s, 2h."
 
   init?(argument: String) {
     // Only the command line needs days: `history --since 7d`.

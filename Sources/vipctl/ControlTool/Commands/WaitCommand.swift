@@ -13,7 +13,7 @@ struct WaitCommand: AsyncParsableCommand {
       `verify`, and has a ready successor that is past its failback delay, and no failback is pending. Another node \
       may be drained or down if there is a ready successor without it. An address with a single node needs no successor.
 
-      Prints what it waits for whenever that changes. It also waits for a vipd that is not running yet.
+      It also waits for a vipd that is not running yet.
 
       Exit codes: 0 the next node may be taken away; 1 the timeout has passed, or vipd cannot be asked; 64 usage error.
       """)

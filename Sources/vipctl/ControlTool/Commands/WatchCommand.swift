@@ -9,7 +9,7 @@ struct WatchCommand: AsyncParsableCommand {
     commandName: "watch",
     abstract: "Show events as they happen, until interrupted.",
     discussion: """
-      On a terminal: the status, updated at each event and every second. Otherwise, or with --lines: one line for each event. If \
+      Shows the live status on a terminal, and otherwise one line for each event. If \
       vipd restarts, vipctl reconnects. It misses none of the new process's events if it has seen an event before.
       """)
 
