@@ -17,7 +17,7 @@ public struct ClusterFileReference: Sendable {
   }
 
   /// The documentation of one key.
-  public struct Key: Sendable {
+  public struct Key: Equatable, Sendable {
     public var name: String
     /// What the key does. Text in back-quotes is what an admin types.
     public var meaning: String
@@ -89,6 +89,11 @@ extension ClusterFileReference.Section {
       .init(name: key.name, meaning: key.meaning, example: "\(key.name): \(key.example)")
     }
   }
+
+  /// The keys that have the same name, meaning, and example in both sections.
+  fileprivate func sharedKeys(with other: ClusterFileReference.Section) -> [ClusterFileReference.Key] {
+    keys.filter { key in other.keys.contains(key) }
+  }
 }
 
 // MARK: - As a document
@@ -113,24 +118,27 @@ extension ClusterFileReference {
     var page = """
       # The cluster file
 
-      This page lists every key, as printed by `vipctl explain`.
-
       Every node uses the same YAML file, `/etc/vipd/vipd.yaml`, indented with two spaces. Tags and keys that are \
-      not listed here are errors, reported with line, column, and the closest match.
+      not listed here are errors. This page is generated from the texts of `vipctl explain`.
 
       | topic | rule |
       |---|---|
       \(Self.syntaxRules.map { topic, rule in "| \(topic) | \(rule) |" }.joined(separator: "\n"))
 
-      This page is generated from the declarations that the parser uses.
-
       """
-    for section in sections {
+    for (index, section) in sections.enumerated() {
       page += "\n## \(section.title)\n\n"
       if !section.path.isEmpty { page += "Below `\(section.path)`.\n\n" }
-      page += "| key | meaning | for example |\n|---|---|---|\n"
-      for key in section.keys {
-        page += "| `\(key.name)` | \(key.meaning) | `\(key.example.replacing("|", with: "\\|"))` |\n"
+      let similar = sections[..<index].first { earlier in section.sharedKeys(with: earlier).count > 1 }
+      let repeated: [Key] = similar.map { earlier in section.sharedKeys(with: earlier) } ?? []
+      page += "| key | meaning | example |\n|---|---|---|\n"
+      for key in section.keys where !repeated.contains(key) {
+        let value = String(key.example.dropFirst("\(key.name): ".count)).replacing("|", with: "\\|")
+        page += "| `\(key.name)` | \(key.meaning) | `\(value)` |\n"
+      }
+      if let similar {
+        let names = repeated.map { key in "`\(key.name)`" }.joined(separator: ", ")
+        page += "\nAlso, as below `\(similar.path)`: \(names).\n"
       }
     }
     return page

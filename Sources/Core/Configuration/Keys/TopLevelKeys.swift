@@ -10,7 +10,7 @@ extension ClusterConfiguration {
     keys: [
       Key(
         "cluster", \.name, .plainName, isRequired: true, example: "swarm-prod",
-        "The cluster's name, as shown in the status, metrics, and hooks."),
+        "The cluster's name."),
       Key(
         "nodes", isRequired: true,
         example: "[{name: swarm1, address: 10.0.10.31}, {name: swarm2, address: 10.0.10.32}]",
@@ -26,7 +26,7 @@ extension ClusterConfiguration {
       Key(
         "virtual_routers", isRequired: true,
         example: "[{name: ingress, vrid: 12, addresses: [10.0.10.39/24], track: [docker]}]",
-        "The list of virtual routers: each has a VRID, and addresses that always move together."
+        "A list of groups of addresses that move together."
       ) { node, cluster in
         cluster.virtualRouters = try node.readElements(VirtualRouterEntry.keys.read)
         guard !cluster.virtualRouters.isEmpty else { throw node.error("'virtual_routers' is empty") }
@@ -64,7 +64,7 @@ extension ClusterConfiguration.NodeEntry {
           + "or IPv4 and IPv6, a list: VRRP uses the one in the virtual address's network."),
       Key(
         "priority", example: "200",
-        "1 to 254, or 255 for the owner of the addresses. Default: the order of the list decides: 250, 240, 230 and so on."
+        "1 to 254, or 255 for the owner of the addresses. Default: 250, 240, and so on, in order."
       ) { node, target in
         target.priority = valid(Priority(rawValue: UInt8(try Format.integer(1...255).read(node))))
       } write: { target, _ in

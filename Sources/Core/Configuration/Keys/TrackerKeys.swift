@@ -315,7 +315,7 @@ extension ClusterConfiguration.HTTPCheck {
         "The Host header, and the name that the certificate must have. Default: the URL's host."),
       Key(
         "verify", \.verifies, .boolean, example: "false",
-        "`false`: accept any certificate, not only those issued by a certificate authority that this host trusts."),
+        "`false`: accept any certificate, even from an untrusted issuer."),
       Key(
         "status", \.statuses, .list(of: statusFormat), example: "[200, 204]",
         "The status codes that count as success: one, or a list with ranges, `[200-299, 401]`."),

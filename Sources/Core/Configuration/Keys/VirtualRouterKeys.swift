@@ -13,7 +13,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
       name: valid(VirtualRouterName("unnamed")), vrid: valid(VRID(rawValue: 1)), addresses: [], candidates: []),
     keys: [
       Key(
-        "name", \.name, .name(), isRequired: true, example: "ingress", "The name shown in status, logs, and hooks."),
+        "name", \.name, .name(), isRequired: true, example: "ingress", "The virtual router's name."),
       Key(
         "vrid", \.advertisedVRID, byte.map({ valid(VRID(rawValue: $0)) }, back: { $0.rawValue }), isRequired: true,
         example: "12",
@@ -48,7 +48,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
           + "An unhealthy holder is replaced regardless, unless the failed check's weight is too small."),
       Key(
         "version", \.settings.version, .words(["3": .v3, "2": .v2]), example: "3",
-        "The VRRP version: 3 (default), or 2 for routers that do not support version 3."),
+        "The VRRP version: 3 (default), or 2."),
       Key(
         "password", \.password, .optional(passwordFormat.or(ClusterConfiguration.Password.keys)), example: "secret",
         "VRRPv2's password: up to 8 bytes, sent in clear text. Or a mapping, to keep it out of this file."),
@@ -152,7 +152,7 @@ extension VirtualAddress {
       ),
       Key(
         "label", \.label, .optional(labelFormat), example: "eth0:vip",
-        "A name for an IPv4 address, under which `ifconfig` and older programs see it. A change applies at the next takeover."
+        "An IPv4 address's name in `ifconfig`. A change applies at the next takeover."
       ),
     ],
     finish: { node, virtual in

@@ -88,7 +88,7 @@ public enum PrometheusMetrics {
         "summary": problem.text,
       ]
     }
-    page.add("problem", "Always 1; the labels say what is wrong in the cluster, and where.", problems)
+    page.add("problem", "Always 1; a problem in the cluster.", problems)
   }
 
   private static func addAddresses(_ status: NodeStatus, to page: inout MetricsPage) {
@@ -98,7 +98,7 @@ public enum PrometheusMetrics {
     }
     let states = named.split(by: { [$0.state] }, labels: { ["state": $0.rawValue] })
     page.add(
-      "address_state", "Always 1; the label has the state of the virtual router, under its first address.", states)
+      "address_state", "Always 1; a virtual router's state, under its first address.", states)
     let observers = named.split(by: { sortedByKey($0.outsideView?.nodes ?? [:]) }, labels: { ["from": $0.key] })
     page.add(
       "address_reachable",
@@ -112,9 +112,7 @@ public enum PrometheusMetrics {
     let standbys = MetricSeries(addresses.filter { !$0.holders.isEmpty }) { address in
       ["virtual_router": address.virtualRouter, "next": address.next ?? ""]
     }
-    page.add(
-      "standby_ready", "Whether the node that takes over next is ready; the label names it.", standbys, value: \.isReady
-    )
+    page.add("standby_ready", "Whether the successor is ready.", standbys, value: \.isReady)
   }
 
   private static func addSilences(_ status: NodeStatus, to page: inout MetricsPage) {
@@ -223,7 +221,7 @@ public enum PrometheusMetrics {
       return ["virtual_router": hook.virtualRouter, "failure": withoutNumbers]
     }
     page.add(
-      "hooks_failing_seconds", "How long a hook has been failing; the cause is in the labels.", failed,
+      "hooks_failing_seconds", "How long a hook has been failing.", failed,
       value: \.since)
   }
 

@@ -21,33 +21,42 @@ import Testing
 
   @Test("The page of commands is up to date")
   func commands() async throws {
-    var page = "# Commands\n\nWhat each command prints with `--help`. This page is generated from the programs.\n"
-    func add(_ title: String, _ help: String) { page += "\n## \(title)\n\n```text\n\(help)```\n" }
-    try await add("vipd", output(of: "vipd", "--help"))
-    try await add("vipctl", output(of: "vipctl", "--help"))
+    var page = CommandsPage()
+    page.add("vipd", help: try await output(of: "vipd", "--help"))
+    page.add("vipctl", help: try await output(of: "vipctl", "--help"))
     for command in Vipctl.configuration.groupedSubcommands.flatMap({ group in group.subcommands }) {
       let name = try #require(command.configuration.commandName)
-      try await add("vipctl \(name)", output(of: "vipctl", "help", name))
+      page.add("vipctl \(name)", help: try await output(of: "vipctl", "help", name))
     }
-    try expectCurrent("reference/Commands.md", page)
+    try expectCurrent("reference/Commands.md", page.markdown)
   }
 
   @Test("The page of metrics is up to date and complete")
   func metrics() throws {
+    let routerLabels = "virtual_router, family, vrid, interface"
     var page = """
       # Metrics
 
       What `GET /metrics` returns, for Prometheus. A metric is left out while it has no sample. This page is generated from the daemon.
 
-      | metric | type | labels | meaning |
-      |---|---|---|---|
+      A name that ends in `_total` is a counter, a metric with the label `le` is a histogram, and all others are gauges.
+      ROUTER stands for the labels `\(routerLabels)`.
+
+      | metric | meaning |
+      |---|---|
 
       """
     let text = PrometheusMetrics.text(for: .withEveryMetric)
     for metric in text.matches(of: /# HELP (\w+) (.*)\n# TYPE \w+ (\w+)\n(.*)/) {
       let (_, name, meaning, type, sample) = metric.output
-      let labels = sample.matches(of: /[{,](\w+)="/).map { label in "`\(label.output.1)`" }
-      page += "| `\(name)` | \(type) | \(labels.joined(separator: ", ")) | \(meaning) |\n"
+      let labels: [String] = sample.matches(of: /[{,](\w+)="/).map { label in String(label.output.1) }
+      let isCounter = name.hasSuffix("_total")
+      let isHistogram = labels.contains("le")
+      #expect((type == "counter") == isCounter, "\(name)")
+      #expect((type == "histogram") == isHistogram, "\(name)")
+      let labelList = labels.joined(separator: ", ").replacing(routerLabels, with: "ROUTER")
+      let series = labels.isEmpty ? String(name) : "\(name){\(labelList)}"
+      page += "| `\(series)` | \(meaning) |\n"
     }
     try expectCurrent("reference/Metrics.md", page)
 
@@ -55,7 +64,8 @@ import Testing
     let calls = try String(contentsOfFile: source, encoding: .utf8).matches(of: /page\.\w+\(\s*"(\w+)"/)
     #expect(!calls.isEmpty, "the pattern no longer finds the metrics in the source")
     for call in calls {
-      #expect(page.contains("`vipd_\(call.output.1)`"), "NodeStatus.withEveryMetric has no sample of \(call.output.1)")
+      let isListed = page.contains("`vipd_\(call.output.1)`") || page.contains("`vipd_\(call.output.1){")
+      #expect(isListed, "NodeStatus.withEveryMetric has no sample of \(call.output.1)")
     }
   }
 
