@@ -14,7 +14,8 @@ struct PackageContentsTests {
   private static let files = [
     "/usr/sbin/vipd", "/usr/bin/vipctl", "/usr/lib/sysusers.d/vipd.conf",
     "/usr/lib/sysctl.d/60-vipd.conf", "/usr/share/doc/vipd/examples/swarm.yaml",
-    "/usr/share/doc/vipd/examples/playbook.yml", "/usr/share/doc/vipd/Troubleshooting.md",
+    "/usr/share/doc/vipd/examples/playbook.yml", "/usr/share/doc/vipd/guides/Troubleshooting.md",
+    "/usr/share/doc/vipd/README.md", "/usr/share/doc/vipd/CHANGELOG.md",
     "/usr/share/vipd/monitoring/vipd.rules.yml", "/usr/share/vipd/monitoring/grafana-dashboard.json",
     "/usr/share/bash-completion/completions/vipctl", "/usr/share/fish/vendor_completions.d/vipctl.fish",
     "/usr/share/man/man8/vipd.8.gz", "/usr/share/man/man1/vipctl.1.gz", "/usr/share/man/man5/vipd.yaml.5.gz",
@@ -57,6 +58,35 @@ struct PackageContentsTests {
     let version = try output("rpm", "--query", "--queryformat", "%{VERSION}", "--package", package)
     let debian = try output("dpkg-deb", "--field", try Packages.find(".deb"), "Version")
     #expect(debian == "\(version)\n", "both packages must have the same version")
+  }
+
+  @Test(
+    "A package has the whole manual, each page that a program cites, and no dead link", arguments: [".deb", ".rpm"])
+  func documentation(ending: String) throws {
+    let package = try Packages.find(ending).shellWord
+    let archive = ending == ".deb" ? "dpkg-deb --fsys-tarfile \(package)" : "cat \(package) | rpm2archive - | gunzip"
+    let problems = try shell(
+      #"""
+      set -e
+      root=$(mktemp -d)
+      trap 'rm -rf "$root"' EXIT
+      \#(archive) | tar -x -C "$root"
+      manual=$root/usr/share/doc/vipd
+      cd \#(Repository.root.shellWord)
+      for file in $(find Packaging/Documentation -type f -printf '%P\n'); do
+        [ -s "$manual/$file" ] || echo "$file is not installed"
+      done
+      for name in $(grep -rhv --include='*.swift' '^ *//' Sources | grep -oE '\b[A-Z][A-Za-z]+\.md\b'); do
+        [ -n "$(find "$manual" -name "$name")" ] || echo "a program cites $name, which is not installed"
+      done
+      cd "$manual"
+      for page in $(find . -name '*.md'); do
+        for target in $(grep -oP '(\]\(|src=")(?!https://)\K[^)"#\s]+' "$page"); do
+          [ -e "${page%/*}/$target" ] || echo "$page: the link to $target is dead"
+        done
+      done
+      """#)
+    #expect(problems.isEmpty, "\(problems)")
   }
 
   @Test("Both packages and the image have the licenses and notices of the toolchain and of every dependency")
