@@ -15,10 +15,12 @@ import TextOutput
     abstract: "Injects the same faults into vipd and keepalived, and counts what clients lose.",
     discussion: """
       Without names and without --seed, it runs the fixed set in about 20 minutes, and writes the results into \
-      \(BenchmarksPage.path). That page also explains the names and the numbers.
+      \(BenchmarksPage.path). That page also explains the method. The daemons' logs are in .build/comparison.
 
       Exit status: 1 if vipd is worse in a case that is not in \(AcceptedLosses.path); otherwise 2 if a case could \
       not be run.
+
+      \(Legend.text)
       """)
 
   private static let outputDirectory = "\(Repository.root)/.build/comparison"

@@ -130,9 +130,8 @@ struct JudgmentTests {
 
     let report = try report(result("pause/x", failed: [70, 90, 80]), result("stall/x", failed: [90, 90, 90]))
     let page = try BenchmarksPage(report: report).inserted(into: committed)
-    #expect(
-      page.contains("| `pause/x` | 80 / 40 | 0 / 0 | 0 / 0 | 2.3 / 2.3 | 0 / 0 |")
-        && page.contains("The lease has ended."))
+    #expect(page.contains("| `pause/x` | 80 / 40 | 2.3 / 2.3 |"))
+    #expect(page.contains("- `stall/x`: The lease has ended."))
     #expect(try BenchmarksPage(report: report).inserted(into: page) == page)
   }
 

@@ -35,44 +35,43 @@ struct BenchmarksPage {
   }
 
   private var tables: [String] {
-    var paragraphs = [
-      report.findings,
-      "### Where vipd is unexpectedly worse", table(of: report.unlistedLosses),
-      "### Where vipd is worse, and we accept it",
-    ]
+    var paragraphs = [report.findings]
+    if !report.unlistedLosses.isEmpty {
+      paragraphs += ["### Where vipd is unexpectedly worse", table(of: report.unlistedLosses)]
+    }
+    var shown: [CaseResult] = []
+    var reasons: [String] = []
     for entry in report.accepted.entries {
       let losses = report.acceptedLosses.filter { entry.matches($0.name) }
-      let cited = report.results.cases.filter { entry.cites($0.name) }
-      if !losses.isEmpty { paragraphs += [entry.reason, table(of: losses + cited)] }
+      guard let first = losses.first else { continue }
+      shown += losses
+      shown += report.results.cases.filter { entry.cites($0.name) }
+      let faultAndPlace: String = first.name.split(separator: "/").prefix(2).joined(separator: "/")
+      reasons.append("- `\(faultAndPlace)`: \(entry.reason)")
     }
+    paragraphs += ["### Where vipd is worse, and we accept it", table(of: shown)]
+    if !reasons.isEmpty { paragraphs.append(reasons.joined(separator: "\n")) }
     paragraphs += ["### Where vipd is better", table(of: report.cases(.better))]
-    paragraphs += [
-      "### Faults and set-ups",
-      table(["fault", "what happens"], Fault.allCases.map { ["`\($0.rawValue)`", $0.meaning] }),
-      table(["set-up", "difference from `plain`"], Feature.allCases.map { ["`\($0.rawValue)`", $0.meaning] }),
-    ]
-    return paragraphs + files
-  }
-
-  private var files: [String] {
-    let setup = Setup(features: [.script])
-    return [
-      "### The configuration files",
-      "This is vipd's file in the set-up `script`:",
-      "```yaml\n\(setup.vipdFile)```",
-      "This is keepalived's file on n1:",
-      "```text\n\(setup.keepalivedFile(for: "n1", .expert, isWeighted: false))```",
-      "The weighted variant has `weight -50`, and no `preempt_delay`.",
-    ]
+    return paragraphs
   }
 
   private func table(of results: [CaseResult]) -> String {
     guard !results.isEmpty else { return "None." }
-    let titles = [
-      "case", "failed connections: vipd / keepalived / weighted", "delayed", "no reset", "seconds without service",
-      "moves", "probe",
-    ]
-    return table(titles, results.map { ["`\($0.name)`"] + $0.columns })
+    let titles = ["case", "failed connections: vipd / keepalived", "seconds without service"]
+    return table(titles, results.map { row(of: $0) })
+  }
+
+  private func row(of result: CaseResult) -> [String] {
+    let contenders: [Contender] = [.vipd, result.bestRival]
+    let connections = contenders.map { contender -> String in
+      let failed: Int = result.median(\.failed, of: contender)
+      let delayed: Int = result.median(\.delayed, of: contender)
+      return delayed == 0 ? "\(failed)" : "\(failed) (\(delayed) delayed)"
+    }
+    let seconds = contenders.map { contender -> String in
+      result.median(\.secondsWithoutService, of: contender).withOneDecimal
+    }
+    return ["`\(result.name)`", connections.joined(separator: " / "), seconds.joined(separator: " / ")]
   }
 
   private func table(_ titles: [String], _ rows: [[String]]) -> String {
