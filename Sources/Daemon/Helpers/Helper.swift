@@ -138,7 +138,8 @@ extension Helper {
       // The other kinds read files in /proc, which may block.
       tasks[id] = Task(executorPreference: tracker.kind.isPolled ? loop : nil) {
         await TrackerHost().run(tracker, wasUp: wasUp, mesh: mesh, recheck: signal, isQuiet: isQuiet == true) {
-          report(.tracker($0))
+          result in
+          report(.tracker(result))
         }
       }
     case .recheck(let tracker): recheckSignals[tracker]?.raise()

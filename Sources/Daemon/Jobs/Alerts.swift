@@ -53,8 +53,8 @@ final class Alerts {
       // A helper would repeat the job later, with a message that is outdated by then.
       helper.end(receiver.deliveryJobID)
       let failure: String? = if case .failed(let cause, _) = result { printable(cause) } else { nil }
-      monitor.change {
-        $0.alerts.finishDelivery(to: receiver, failure: failure, retryAfter: result.retryAfter, at: .now())
+      monitor.change { monitor in
+        monitor.alerts.finishDelivery(to: receiver, failure: failure, retryAfter: result.retryAfter, at: .now())
       } then: { hadFailed in
         if let failure {
           if !hadFailed { logger.warning("an alert failed, and is being retried: \(failure)") }

@@ -19,7 +19,8 @@ struct CheckTrial {
   private var isMeantToFail: Bool {
     guard let report, report.isUp == false, !report.isHelperFault else { return false }
     let isElsewhere = check.isPrimary || report.benignCause == .elsewhere
-    return wasUp != true && (isDrained || isElsewhere)
+    let hasExcuse = isDrained || isElsewhere
+    return hasExcuse && wasUp != true
   }
 
   /// Whether the check is a reason to refuse the file.

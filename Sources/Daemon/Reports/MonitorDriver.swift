@@ -50,8 +50,9 @@ final class MonitorDriver {
     hasNews = false
     context.reporter.events.rearm(listener)
     let finish = context.driver.callback { self.finishUpdate($0) }
-    monitor.change { [inputs = inputs(), history, events = context.reporter.events, logger = context.reporter.logger] in
-      let directives = $0.update(with: inputs.snapshot, history: history.log)
+    let events = context.reporter.events
+    monitor.change { [inputs = inputs(), history, logger = context.reporter.logger] monitor in
+      let directives = monitor.update(with: inputs.snapshot, history: history.log)
       for directive in directives {
         switch directive {
         case .record(let entry): history.add(entry)
@@ -62,8 +63,8 @@ final class MonitorDriver {
         }
       }
       return directives
-    } then: {
-      finish($0)
+    } then: { directives in
+      finish(directives)
     }
   }
 

@@ -53,7 +53,8 @@ public struct ScriptText: Sendable {
     let words = command.split { $0.isWhitespace || "<>(){}\"'`=|;&".contains($0) }
     let takesPatterns = words.contains { $0.hasSuffix("pkill") || $0.hasSuffix("compose") }
     return words.contains { word in
-      word.contains("keepalived") && (takesPatterns || !word.contains("/") || word.contains(pathOfDaemon))
+      guard word.contains("keepalived") else { return false }
+      return takesPatterns || !word.contains("/") || word.contains(pathOfDaemon)
     }
   }
 }

@@ -49,7 +49,8 @@ extension Format {
       },
       parse: { text in
         let boolean = text.yamlBoolean
-        return words.first { word, _ in word == text || (boolean != nil && word.yamlBoolean == boolean) }?.value
+        func isSameBoolean(_ word: String) -> Bool { boolean != nil && word.yamlBoolean == boolean }
+        return words.first { word, _ in word == text || isSameBoolean(word) }?.value
       },
       write: { value in
         words.first { $0.value == value }?.key ?? ""

@@ -31,9 +31,8 @@ public struct AddressSearch: Sendable {
       guard let placement else { return [] }
       let byInterface = Dictionary(grouping: router.addresses.filter(isNew)) { placement.addressInterfaces[$0] }
       return byInterface.compactMap { interface, new in
-        interface.map {
-          AddressSearch(router: router, placement: placement, interface: $0, addresses: new.map(\.address))
-        }
+        guard let interface else { return nil }
+        return AddressSearch(router: router, placement: placement, interface: interface, addresses: new.map(\.address))
       }
     }
   }

@@ -9,7 +9,9 @@ import VRRP
 
 extension StatusSnapshot {
   public var report: NodeReport {
-    let trackers = trackers.map { NodeReport.Tracker(name: $0.name, up: $0.up, detail: $0.up ? nil : $0.detail) }
+    let trackers = trackers.map { tracker in
+      NodeReport.Tracker(name: tracker.name, up: tracker.up, detail: tracker.up ? nil : tracker.detail)
+    }
     return NodeReport(
       version: version, digest: file.digest, health: health, isDrained: node.conditions.drain != nil,
       isStopped: isStopped, roles: routers.map(role(in:)), trackers: trackers)

@@ -28,7 +28,9 @@ struct Neighbors: Sendable {
       for: context.configuration.virtualRouters(for: context.node.name), except: Set(inUse.map(\.ip)),
       on: context.interfaces.map(\.link.interface))
     do throws(HostNetworkFailure) {
-      return try searches.findConflicts().map { addressInUseFinding($0.address, $0.host, on: $0.interface) }
+      return try searches.findConflicts().map { conflict in
+        addressInUseFinding(conflict.address, conflict.host, on: conflict.interface)
+      }
     } catch {
       let why = "a host that has a new virtual address would go unnoticed"
       return [
