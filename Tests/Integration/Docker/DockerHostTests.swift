@@ -144,7 +144,7 @@ struct DockerHostTests {
       for name in ["we", "eb", "w.b", String(id.prefix(12))] {
         let file = Self.clusterFile.replacing("container: web", with: "container: \"\(name)\"")
         try hosts.testbed["n1"].write(file, toRun: "app/config/vipd.yaml")
-        try hosts.run("\(Self.compose) exec -T vipd vipctl reload", on: "n1")
+        try hosts.run("\(Self.compose) exec -T vipd vipctl reload --force", on: "n1")
         try await hosts.expect(tracker: "web", on: "n1", isUp: false, saying: "no container here is named \(name)")
       }
     }

@@ -90,7 +90,8 @@ struct HTTPSTutorialTests {
       try await pair.start(url: "https://www.example.com" + path)
       try pair.inject(.deadApplication, on: "web1")
       try await pair.awaitOK()
-      try pair.edit(cure)
+      // The corrected check fails on web1, which a plain reload would refuse.
+      try pair.edit(cure, options: "--force")
       try await pair.awaitResponse(from: "web2")
     }
   }
@@ -121,8 +122,10 @@ private struct Pair {
   }
 
   /// Changes the cluster file with a script for sed, and reloads it, on the standby first.
-  func edit(_ script: String) throws {
-    for host in ["web2", "web1"] { try run("sed -i '\(script)' /etc/vipd/vipd.yaml && vipctl reload", on: host) }
+  func edit(_ script: String, options: String = "") throws {
+    for host in ["web2", "web1"] {
+      try run("sed -i '\(script)' /etc/vipd/vipd.yaml && vipctl reload \(options)", on: host)
+    }
   }
 
   func inject(_ fault: HTTPSTutorialTests.Fault, on host: String) throws {
