@@ -147,7 +147,8 @@ public struct Member: Sendable {
       let isSameRouter =
         addresses.isEmpty
         ? report.addresses.isEmpty && report.vrid == router.vrid : addresses.contains(where: report.addresses.contains)
-      return !hasLeft && (report.namesReceiver || isSameRouter)
+      let concernsThisNode = report.namesReceiver || isSameRouter
+      return !hasLeft && concernsThisNode
     }
   }
 
