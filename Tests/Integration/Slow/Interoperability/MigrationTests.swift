@@ -20,7 +20,7 @@ struct MigrationTests {
     var password: String?
     var addresses = ["10.0.10.39/24"]
     /// In milliseconds.
-    var interval = 500
+    var interval = 900
     /// keepalived's `nopreempt` and vipd's `preempt: false`. Without preemption, a step moves the address at most once.
     var preempts = true
     /// The hop limit of keepalived's unicast IPv6 packets. vipd's `minimum_ttl` is set to it.
@@ -83,8 +83,9 @@ private struct Migration {
   private let keepalived: DaemonUnderTest
   private let vipd: DaemonUnderTest
 
-  /// The priorities are far apart, so that n3 does not take over before n2 on a busy machine.
-  private static let priorities = ["n1": 250, "n2": 200, "n3": 50]
+  /// After priority 0, n2 has only the difference of the Skew_Times to take over before n3. These priorities make that
+  /// nearly a whole interval.
+  private static let priorities = ["n1": 250, "n2": 245, "n3": 5]
 
   /// Runs all steps there and back, and evaluates them.
   static func run(_ dialect: MigrationTests.Dialect) async throws -> [MigrationStep] {
@@ -120,8 +121,11 @@ private struct Migration {
     var file = ClusterFile(interval: "\(dialect.interval)ms", addresses: dialect.addresses, more: keys)
     file.priorities = Self.priorities.sorted { $0.key < $1.key }.map(\.value)
     vipd = .vipd(file: file.text(for: .lan()))
-    let nodes = testbed.nodes
-    keepalived = .keepalived { [instance] in instance.configuration(for: $0, among: nodes) }
+    // vipd has real-time priority too. Without it, a busy machine can delay keepalived for longer than an interval.
+    var keepalivedFile = KeepalivedFile([instance])
+    keepalivedFile.globals = ["vrrp_rt_priority 10", "vrrp_rlimit_rttime 1000000"]
+    let hosts = testbed.nodes.map(\.layout)
+    keepalived = .keepalived { [keepalivedFile] node in keepalivedFile.text(for: node.name, among: hosts) }
   }
 
   private var address: String { String((dialect.addresses.last ?? "").prefix { $0 != "/" }) }
@@ -141,7 +145,7 @@ private struct Migration {
       for node in ["n3", "n2", "n1"].filter({ $0 != holder }) + [holder] {
         let moves = node == holder
         if moves { holder = best(among: running.keys.filter { $0 != node }) }
-        steps.append((step("stop \(node)", moves: moves), .now()))
+        steps.append((step("stop \(node) to start \(name)", moves: moves), .now()))
         running[node]?.terminate()
         try await running[node]?.wait()
         running[node] = nil
