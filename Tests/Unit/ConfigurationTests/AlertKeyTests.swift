@@ -49,6 +49,19 @@ struct AlertKeyTests {
     }
   }
 
+  @Test(
+    "A logged error does not repeat a mistyped password or signing key",
+    arguments: [
+      "virtual_routers: [{password: {s3cret}}]", "virtual_routers: [{password: {credential: a/s3cret}}]",
+      "signing: s3cret", "signing: {s3cret}", "signing: {keys: {1: {file: s3cret}}}", "signing: {active: s3cret}",
+    ])
+  func mistypedSecret(text: String) {
+    let diagnostics = ClusterFile.parse(text: text, fileName: "f").diagnostics
+    let log = diagnostics.map(\.description).joined()
+    #expect(log.contains("'…'") && !log.contains("s3cret"), "\(log)")
+    #expect(diagnostics.map(\.message).joined().contains("s3cret"))
+  }
+
   @Test("A logged error keeps its position and its hint, and errors in other sections keep their quotations")
   func position() {
     let text = "alerts: [{http: {ulr: s3cret}}]\ncontrl: {}\n" + clusterFile()

@@ -1,21 +1,27 @@
 import TextOutput
 
-/// The parts of a cluster file whose text must stay out of the log: `alerts`, `notify`, and each URL elsewhere.
+/// The parts of a cluster file whose text must stay out of the log: the sections with secrets, and each URL elsewhere.
 ///
-/// After a typing error, any value or key in those sections may be a token or the URL of a webhook. So a logged error
+/// After a typing error, any value or key in those sections may be a secret or the URL of a webhook. So a logged error
 /// quotes only vipd's own words. `vipctl check` shows everything, because its user can read the file.
 struct SecretSections {
   private typealias Request = ClusterConfiguration.Request
 
   private static let ellipsis = "'…'"
   private static let endOfFile = SourcePosition(line: .max, column: .max)
-  private static let sectionKeys = ["alerts", "notify"]
+  private static let sectionKeys = ["alerts", "notify", "password", "signing"]
   private static let ownWords: Set<String> = {
     let program = ClusterConfiguration.Program.keys
     let request = Request.keys
     let secret = Request.Secret.keys
-    let names = [sectionKeys, program.keys.map(\.name), request.keys.map(\.name), secret.keys.map(\.name)]
-    let values = ["active", "backup", "fault", "stop", "true", "false", "root: true"]
+    let names = [
+      sectionKeys, program.keys.map(\.name), request.keys.map(\.name), secret.keys.map(\.name),
+      SigningEntry.keys.keys.map(\.name),
+    ]
+    let values = [
+      "active", "backup", "fault", "stop", "true", "false", "root: true", "version: 2", "enforce", "permissive",
+      "receive-only", "time", "monotonic",
+    ]
     return Set((names + [values]).joined().map(\.quoted))
   }()
 
