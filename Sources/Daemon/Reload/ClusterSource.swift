@@ -67,7 +67,7 @@ public struct ClusterSource: Sendable {
   enum DiskState: Equatable {
     case unchanged
     case edited
-    /// Files must be restored. That comes before any edit, because a reload would fail, or drop a deleted key.
+    /// Files must be restored. That comes before any edit, because a reload would fail.
     case unreadable([Problem])
   }
 

@@ -21,6 +21,12 @@ extension LoadedConfiguration {
     return key.keys == old.key.keys ? changes : changes + [keyInUse]
   }
 
+  /// Why this node would stop exchanging messages with the others; nil if it keeps a key, or needs none.
+  func lossOfKey(since old: LoadedConfiguration) -> String? {
+    guard let path = old.key.path, key.keys == nil, cluster.needsKey else { return nil }
+    return "the cluster key \(path) is gone (restore it, for example from another node)"
+  }
+
   private var keyInUse: String {
     guard let keys = key.keys else { return "the cluster key is gone" }
     let others = keys.alsoAccepted.map { key in ", and also accepts \(key.fingerprint)" }

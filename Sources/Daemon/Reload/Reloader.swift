@@ -157,6 +157,7 @@ final class Reloader {
     if request.isDryRun { plan.settings = file.settingChanges(since: accepted.cluster) }
     plan.checks = checks.map(\.result)
     plan.refusals = takenAddresses + checks.filter(\.makesThingsWorse).map(\.result.text)
+    if let loss = loaded.lossOfKey(since: accepted) { plan.refusals.append(loss) }
     plan.needsRestart = pendingRestart(for: file) != nil
     plan.warnings = loaded.labeledWarnings
     if loaded.isEquivalent(to: accepted) {

@@ -31,7 +31,7 @@ struct RequiredFile: Sendable, Hashable {
     guard !isShortage(code), !isReadableAtStart else { return nil }
 
     let isDeletedKey = kind == .clusterKey && code == ENOENT
-    let consequence = isDeletedKey ? "a restart or a reload would drop the key" : "a restart would fail"
+    let consequence = isDeletedKey ? "a restart would drop the key" : "a restart would fail"
     return Problem(
       .unreadableFile, subject: path,
       "vipd can no longer open the \(kind.rawValue) \(path): \(systemError(code)), so \(consequence)",

@@ -47,6 +47,22 @@ struct ReloadTrialTests {
     }
   }
 
+  @Test("A reload keeps a cluster key whose file was deleted, unless it is forced or needs no key", arguments: [1, 2])
+  func deletedKey(nodes: Int) async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: nodes), services: false) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster["n1"].removeKey()
+      let reload = try cluster.vipctl("reload", on: "n1")
+      if nodes > 1 {
+        #expect(reload.status == .exited(1))
+        #expect(reload.output.contains("the cluster key \(TestbedKey.path) is gone"))
+        #expect(try cluster.status("n1").fingerprint != nil)
+        try cluster.command("reload", "--force", on: "n1")
+      }
+      #expect(try cluster.status("n1").fingerprint == nil)
+    }
+  }
+
   @Test("A dry run changes nothing, and foresees the move that a reload then makes")
   func plan() async throws {
     try await Cluster.with(ClusterFile(more: ["preempt: true"]), on: .lan(nodes: 2)) { cluster in

@@ -110,7 +110,7 @@ import Testing
     unlink(clusterKey)
     harness.rewriteFile(Harness.clusterFile())
     #expect(await problems().map(\.kind) == [.unreadableFile], "an edit must not lead to a reload now")
-    _ = try await node.execute(.reload(ReloadRequest()))
+    _ = try await node.execute(.reload(ReloadRequest(isForced: true)))
     #expect(await problems() == [], "vipd no longer uses the key")
     await harness.end()
   }

@@ -11,8 +11,9 @@ struct ReloadCommand: AsyncParsableCommand {
     abstract: "Try this node's cluster file, and apply it.",
     discussion: """
       vipd first runs each new or changed health check. It refuses the file, and keeps its configuration, if the file \
-      has errors, if a new address belongs to another host, or if a check fails that is new or has passed so far. A \
-      new check may fail on a drained node, and with `primary`. Warnings go to standard error.
+      has errors, if the cluster key is gone, if a new address belongs to another host, or if a check fails that is new \
+      or has passed so far. A new check may fail on a drained node, and with `primary`, unless no node would hold the \
+      address. Warnings go to standard error.
       """)
 
   @Flag(
@@ -22,7 +23,7 @@ struct ReloadCommand: AsyncParsableCommand {
       """)
   var dryRun: Bool = false
 
-  @Flag(help: "Apply the file even if a check fails, or another host has an address.")
+  @Flag(help: "Apply a valid file that vipd refuses.")
   var force: Bool = false
 
   @Flag(help: "Print the plan as JSON.")

@@ -99,7 +99,7 @@ struct DaemonFindings: Sendable {
     let configuration = status.configuration
     guard configuration.rejected == nil, let digest = context.file.digest else { return nil }
     guard configuration.file == context.file.path, configuration.digest != digest else { return nil }
-    // An unreadable file must be restored first, because a reload would drop a deleted key.
+    // An unreadable file must be restored first, because a reload would fail.
     guard !status.health.problems.contains(where: { $0.kind == .unreadableFile }) else { return nil }
     return Problem(
       .notReloaded, .warning, configuration.file,
