@@ -15,7 +15,10 @@ struct AddressDiagnosis {
 
   let cluster: ClusterReports
   let election: ElectionState
-  let location: AddressLocation
+  let location: AddressSummary
+  let risks: HandoverRisks
+  /// The healthy standbys whose port has been closed for a minute.
+  let closedStandbys: [String]
 
   private var router: String { location.virtualRouter }
   private var members: [ReportedRole] { cluster.reportedRoles(of: router) }
@@ -31,7 +34,7 @@ struct AddressDiagnosis {
     // Prefer reporting an orphaned address: a standby with a different configuration verifies different addresses, so
     // its failed verification would only be a symptom.
     let unreachable = orphanedAddress(unknownTo: holder) ?? failedVerification(of: holder) ?? closedSurvivor(holder)
-    return [unreachable, unreadyStandby].compactMap(\.self) + location.closedStandbys.map(closedPort)
+    return [unreachable, unreadyStandby].compactMap(\.self) + closedStandbys.map(closedPort)
   }
 
   /// A wrong check fails on a working holder too, so only `verify` shows when that holder stops serving clients.
@@ -81,8 +84,8 @@ struct AddressDiagnosis {
       let needsDrain = cluster.member(holder, in: router)?.role.fault == nil
       return advice(toResume: standby) + (needsDrain ? ", and then `vipctl drain` on \(holder)" : "")
     }
-    if let next = location.successor.node, location.risks.standbys[next] != nil {
-      return location.risks.alternatives.first.map { "`vipctl move \($0)` moves the address" }
+    if let next = location.successor.node, risks.standbys[next] != nil {
+      return risks.alternatives.first.map { "`vipctl move \($0)` moves the address" }
     }
     let mayAcceptDrain = members.contains(where: \.isHealthyStandby) || location.successor.isUnknown
     return mayAcceptDrain ? "`vipctl drain` there moves the address" : nil

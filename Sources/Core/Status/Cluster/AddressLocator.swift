@@ -5,34 +5,6 @@ import ProblemTypes
 import TextOutput
 import VRRP
 
-/// Where one virtual router's addresses are. This is the input of ``AddressDiagnosis``. ``AddressSummary`` combines it
-/// with the diagnosis's result, and documents the properties.
-struct AddressLocation {
-  let virtualRouter: String
-  var addresses: [String]
-  let holders: [String]
-  /// How long the holder has been Active, not counting the time before a restart of its vipd.
-  let since: Duration?
-  let successor: SuccessorStatus
-  let checks: CheckSummary?
-  let outsideView: OutsideView?
-  let isPinned: Bool
-  /// The healthy standbys whose port has been closed for a minute.
-  let closedStandbys: [String]
-  let isSuccessorClosed: Bool
-  let areHooksUnfinished: Bool
-  let risks: HandoverRisks
-  let outlook: AddressSummary.Outlook?
-
-  /// Creates a problem whose text begins with the address.
-  func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
-    let title = addresses.first ?? virtualRouter
-    return Problem(
-      kind, severity: severity, virtualRouter: virtualRouter, address: addresses.first, "\(title): \(text)",
-      advice: advice)
-  }
-}
-
 /// Finds where a virtual router's addresses are. The election names the holder and the successor, and the nodes'
 /// reports add the details.
 struct AddressLocator {
@@ -62,20 +34,23 @@ struct AddressLocator {
 
   private var router: String { election.name }
 
-  var location: AddressLocation {
+  /// Where the addresses are. ``ClusterView`` adds their state, and what it knows from the history.
+  var location: AddressSummary {
     // Name no holder while this node is cut off, because everything that it has heard is out of date.
     let holders = cluster.isCutOff ? [] : election.holders
     let since = members.first { $0.node == holders.first && $0.state == .active }?.since
     let holderRole = holders.first.flatMap { cluster.member($0, in: router)?.role }
     let successor = successorStatus(holders: holders)
-    return AddressLocation(
+    return AddressSummary(
       virtualRouter: router, addresses: shownAddresses, holders: holders, since: since,
-      successor: successor, checks: holderRole?.checks,
+      successor: successor, state: .unknown, checks: holderRole?.checks,
       outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false,
-      closedStandbys: closedStandbys.filter(confirmedClosedPorts.contains).map(\.node),
-      isSuccessorClosed: closedStandbys.contains { $0.node == successor.node },
-      areHooksUnfinished: election.areHooksUnfinished, risks: risks, outlook: election.outlook)
+      movesLastHour: 0, areHooksUnfinished: election.areHooksUnfinished,
+      isSuccessorClosed: closedStandbys.contains { $0.node == successor.node }, outlook: election.outlook)
   }
+
+  /// The healthy standbys whose port has been closed for a minute.
+  var confirmedClosedStandbys: [String] { closedStandbys.filter(confirmedClosedPorts.contains).map(\.node) }
 
   /// The addresses without prefix lengths. Link-local ones are shown only if there are no others.
   private var shownAddresses: [String] {
@@ -108,7 +83,7 @@ struct AddressLocator {
 
   /// The commands have refused an unhealthy successor before they look at these risks. They know its health from hellos,
   /// which are ahead of the reports just after a `vipctl resume`, so unhealthy nodes are not left out here.
-  private var risks: HandoverRisks {
+  var risks: HandoverRisks {
     var risks: [String: HandoverRisks.Risk] = [:]
     for node in cluster.unsurveyedNodes(in: election) { risks[node] = .unsurveyedPort(election.verifiedPortInWords) }
     for node in muteStandbys { risks[node] = .noIPContact("no IP packets from \(node) reach the holder") }

@@ -242,20 +242,12 @@ public struct AddressSummary: Sendable, Hashable {
     case .noHolder: "none"
     }
   }
-}
 
-extension AddressSummary {
-  /// - Parameter earlierTenure: how long a node had held the addresses before its vipd restarted. It is added to
-  ///   `since` if that node is still the only holder.
-  init(_ location: AddressLocation, state: State, movesLastHour: Int, earlierTenure: EarlierTenure?) {
-    var tenure = location.since
-    if let earlierTenure, location.holders == [earlierTenure.holder] { tenure? += earlierTenure.length }
-    self.init(
-      virtualRouter: location.virtualRouter, addresses: location.addresses, holders: location.holders, since: tenure,
-      successor: location.successor, state: state, checks: location.checks,
-      outsideView: location.outsideView, isPinned: location.isPinned, movesLastHour: movesLastHour,
-      areHooksUnfinished: location.areHooksUnfinished, isSuccessorClosed: location.isSuccessorClosed,
-      outlook: location.outlook)
+  /// Creates a problem whose text begins with the address.
+  func problem(_ kind: Problem.Kind, _ severity: Problem.Severity, _ text: String, advice: String? = nil) -> Problem {
+    Problem(
+      kind, severity: severity, virtualRouter: virtualRouter, address: addresses.first, "\(title): \(text)",
+      advice: advice)
   }
 }
 

@@ -39,20 +39,24 @@ public struct ClusterView: Sendable {
   ) {
     let cluster = ClusterReports(local, peerReports: reports, wallClock: wallClock)
     let nodeProblems = NodeDiagnosis(cluster: cluster).problems
-    let diagnoses = local.elections.map { election in
-      AddressDiagnosis(
-        cluster: cluster, election: election,
-        location: AddressLocator(of: election, in: cluster, closedPorts: closedPorts, nodeProblems: nodeProblems)
-          .location)
+    let diagnoses = local.elections.map { election -> AddressDiagnosis in
+      let locator = AddressLocator(of: election, in: cluster, closedPorts: closedPorts, nodeProblems: nodeProblems)
+      return AddressDiagnosis(
+        cluster: cluster, election: election, location: locator.location, risks: locator.risks,
+        closedStandbys: locator.confirmedClosedStandbys)
     }
     let problems = diagnoses.flatMap(\.problems) + nodeProblems
     let anHourAgo = (wallClock - .seconds(3600)).timestamp()
     let recentMoves = Dictionary(grouping: history.filter { $0.isMove && $0.time >= anHourAgo }, by: \.virtualRouter)
     let addresses = diagnoses.map { diagnosis -> AddressSummary in
-      let router = diagnosis.location.virtualRouter
-      return AddressSummary(
-        diagnosis.location, state: diagnosis.state(given: problems), movesLastHour: recentMoves[router]?.count ?? 0,
-        earlierTenure: earlierTenures[router])
+      var address = diagnosis.location
+      address.state = diagnosis.state(given: problems)
+      address.movesLastHour = recentMoves[address.virtualRouter]?.count ?? 0
+      // A restart of its vipd does not end the tenure of a node that is still the only holder.
+      if let earlier = earlierTenures[address.virtualRouter], address.holders == [earlier.holder] {
+        address.since? += earlier.length
+      }
+      return address
     }
     let causes = problems.oneForEachCause(addresses: addresses) { router in
       cluster.reportedRoles(of: router).filter { $0.state == .backup }.map(\.node)
@@ -63,6 +67,6 @@ public struct ClusterView: Sendable {
       problems: causes, addresses: addresses,
       awaitedNodes: cluster.awaitedNodes,
       uncheckedNodes: cluster.uncheckedNodes)
-    for diagnosis in diagnoses { handoverRisks[diagnosis.election.vrid] = diagnosis.location.risks }
+    for diagnosis in diagnoses { handoverRisks[diagnosis.election.vrid] = diagnosis.risks }
   }
 }

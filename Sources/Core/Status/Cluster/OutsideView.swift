@@ -58,7 +58,7 @@ public struct OutsideView: Codable, Sendable, Hashable {
   }
 
   /// Returns a problem if attempts fail, or if no node has ever been able to make one.
-  func problem(of location: AddressLocation, on holder: String) -> Problem? {
+  func problem(of location: AddressSummary, on holder: String) -> Problem? {
     let noNodeCanTry = state == nil && !nodes.isEmpty && nodes.values.allSatisfy { $0.detail != nil }
     let wasNeverPossible = noNodeCanTry && !hasSucceeded
     guard state?.isFailure == true || wasNeverPossible else { return nil }
