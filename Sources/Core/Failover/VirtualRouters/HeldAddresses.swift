@@ -23,7 +23,7 @@ struct HeldAddresses: Sendable {
   }
 
   private(set) var kernel = KernelState.idle
-  private(set) var failures = AddressFailures()
+  var failures = AddressFailures()
   /// When to repeat the announcements; nil unless this node is the holder.
   private var announcements: AnnouncementSchedule?
   /// Whether a blocked switch port may have dropped announcements that this holder has not repeated yet.
@@ -87,10 +87,6 @@ struct HeldAddresses: Sendable {
     failures.recordInstallation(refusals: refusals, at: now)
     if case .removed = outcome.repair { failures.countLoss() }
   }
-
-  mutating func endBackoff() { failures.endBackoff() }
-
-  mutating func forgetRefusals() { failures.forgetRefusals() }
 
   // MARK: Announcements
   //

@@ -110,7 +110,9 @@ extension RouterController {
     case .notSent(let problem, let family, let isTotal):
       advertiser.recordSendFailure(problem, in: family, isTotal: isTotal)
       let isRefusedByFirewall = isTotal && problem.kind == .firewall && family == primaryAddress.family
-      if isRefusedByFirewall { health.recordRefusedAdvertisement(inputs, at: now) }
+      if isRefusedByFirewall {
+        health.refusedSends.recordRefusal(interval: inputs.configuration.interval.duration, at: now)
+      }
 
     case .move(let node): health.move(to: node, inputs, &outbox, at: now)
     case .resume: health.resume(inputs)
@@ -120,7 +122,7 @@ extension RouterController {
 
   private mutating func update(_ nodeEnvironment: NodeEnvironment, _ outbox: inout Outbox, at now: Instant) {
     let isUDPRefused = nodeEnvironment.conditions.isUDPRefused
-    if isUDPRefused != conditions.isUDPRefused { health.recordHellos(areRefused: isUDPRefused, at: now) }
+    if isUDPRefused != conditions.isUDPRefused { health.refusedSends.recordHellos(areRefused: isUDPRefused, at: now) }
     inputs.nodeEnvironment = nodeEnvironment
     outbox.request(.settings)
   }
@@ -154,7 +156,7 @@ extension RouterController {
   /// Ends the present role immediately, without a handover.
   private mutating func interrupt(because blocker: ParticipationBlocker, _ outbox: inout Outbox, at now: Instant) {
     perform(election.handle(.interrupt(blocker), under: election.conditions, at: now), &outbox, at: now)
-    heldAddresses.forgetRefusals()
+    heldAddresses.failures.forgetRefusals()
   }
 
   private mutating func receiveAdvertisement(_ accepted: Reception.Accepted, _ outbox: inout Outbox, at now: Instant)
@@ -225,7 +227,7 @@ extension RouterController {
 
   private mutating func perform(_ actions: [Election.Action], _ outbox: inout Outbox, at now: Instant) {
     // The kernel reports a refused send only after all of these actions, so several advertisements count as one.
-    if actions.contains(where: \.isAdvertisement) { health.recordAdvertisement() }
+    if actions.contains(where: \.isAdvertisement) { health.refusedSends.recordSend() }
     for action in actions {
       switch action {
       case .advertise(let priority):
@@ -431,7 +433,7 @@ extension RouterController {
     // These timers only wake the node. The code that owns each deadline checks whether it is due.
     case .election, .probe, .health: break
     case .ownAddressGap: inputs.binding.stopWaiting()
-    case .addressBackoff: heldAddresses.endBackoff()
+    case .addressBackoff: heldAddresses.failures.endBackoff()
     case .announcement: if heldAddresses.takeDueAnnouncement(at: now) { announce(&outbox) }
     case .hookRepetition:
       hooks.removeDueRepetitions(at: now)

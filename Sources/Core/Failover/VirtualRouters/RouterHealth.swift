@@ -11,7 +11,7 @@ struct RouterHealth: Sendable {
   private(set) var participation: Participation
   private(set) var comparison = CheckComparison()
   var failbackProbation = FailbackProbation()
-  private var refusedSends = RefusedSends()
+  var refusedSends = RefusedSends()
   /// Whether a check fails on this node, and the holder is no healthier. The `Connections` module then leaves this
   /// node's old connections alone, because their clients would gain nothing from a reset.
   private(set) var isFailureShared = false
@@ -200,16 +200,6 @@ extension RouterHealth {
       guard member.isAlive(at: now), !member.report.isUDPRefused else { return false }
       return member.report.fitness.isHealthy || member.report.fitness.isOnlyDemoted
     }
-  }
-
-  mutating func recordAdvertisement() { refusedSends.recordSend() }
-
-  mutating func recordRefusedAdvertisement(_ inputs: RouterInputs, at now: Instant) {
-    refusedSends.recordRefusal(interval: inputs.configuration.interval.duration, at: now)
-  }
-
-  mutating func recordHellos(areRefused: Bool, at now: Instant) {
-    refusedSends.recordHellos(areRefused: areRefused, at: now)
   }
 }
 
