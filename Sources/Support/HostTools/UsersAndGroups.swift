@@ -8,16 +8,16 @@ private let maxGroupsOfUser = 1024
 
 /// A user's name for messages: `alice`, or `user 1000` if this host has no name for the user. May block: on some hosts,
 /// a server has the names.
-public func userName(_ id: uid_t) -> String {
+public func userName(_ id: uid_t) -> String { lookUpName(of: id) ?? "user \(id)" }
+
+private func lookUpName(of id: uid_t) -> String? {
   var entry = passwd()
   var found: UnsafeMutablePointer<passwd>?
   // The strings of `entry` point into this buffer, so the buffer must stay valid until the name is copied.
   let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: userEntryBytes)
   defer { buffer.deallocate() }
-  guard getpwuid_r(id, &entry, buffer, userEntryBytes, &found) == 0, found != nil, let name = entry.pw_name else {
-    return "user \(id)"
-  }
-  return String(cString: name)
+  guard getpwuid_r(id, &entry, buffer, userEntryBytes, &found) == 0, found != nil else { return nil }
+  return entry.pw_name.map { String(cString: $0) }
 }
 
 /// A user of this host.
@@ -31,16 +31,7 @@ public struct Account: Sendable {
   public let home: String
 
   /// The name of this process's user at the first use, or its number if it has no name. That first use may block.
-  public static let ownName: String = {
-    var entry = passwd()
-    var found: UnsafeMutablePointer<passwd>?
-    let buffer = UnsafeMutablePointer<CChar>.allocate(capacity: userEntryBytes)
-    defer { buffer.deallocate() }
-    guard getpwuid_r(geteuid(), &entry, buffer, userEntryBytes, &found) == 0, found != nil else {
-      return "\(geteuid())"
-    }
-    return String(cString: entry.pw_name)
-  }()
+  public static let ownName: String = lookUpName(of: geteuid()) ?? "\(geteuid())"
 
   /// Looks up a user; nil if there is no such user. May block.
   public init?(named name: String) {
