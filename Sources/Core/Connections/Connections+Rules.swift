@@ -134,7 +134,7 @@ extension Connections {
     guard let memberLink = settings.memberLinks.first else { return nil }
     let discardPort: UInt16 = 9  // RFC 863
     let connection = ClientConnection(from: (memberLink.address, discardPort), to: (memberLink.ownAddress, discardPort))
-    return Tickle(connection, .reset)
+    return Tickle(connection: connection, flags: .reset)
   }
 
   /// What the status shows about connections.

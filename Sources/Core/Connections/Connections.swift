@@ -256,7 +256,7 @@ extension Connections {
     abandoned += connections.count
     lost.add(connections, at: now)
     pending.forgotten += connections
-    pending.nearbyTickles += connections.filter(isNearby).map { Tickle($0, .ack) }
+    pending.nearbyTickles += connections.filter(isNearby).map { Tickle(connection: $0, flags: .ack) }
   }
 
   private mutating func expire(at now: Instant) {

@@ -55,7 +55,7 @@ struct LostConnections: Sendable {
     rounds[0].connections = round.connections.dropFirst(Self.maxBatchSize)
     if rounds[0].connections.isEmpty { rounds.removeFirst() }
     return round.connections.prefix(Self.maxBatchSize).filter { isHeld($0.address) && !isAlive($0) }
-      .map { Tickle($0, round.flags) }
+      .map { Tickle(connection: $0, flags: round.flags) }
   }
 
   /// The number of connections whose tickles are still to be sent, averaged over the rounds.

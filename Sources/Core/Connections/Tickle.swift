@@ -23,11 +23,6 @@ public struct Tickle: Sendable, Hashable {
   private static let hopLimit: UInt8 = 64
   private static let checksumOffset = 16
 
-  public init(_ connection: ClientConnection, _ flags: Flags) {
-    self.connection = connection
-    self.flags = flags
-  }
-
   /// The segment with its IP header. The kernel fills in IPv4's checksum. RFC 791 §3.1, RFC 8200 §3
   public var packet: [UInt8] {
     let header: [UInt8] =

@@ -60,7 +60,7 @@ struct ConnectionsTests {
     cluster.tell(2, .willInstall([virtual]))
     #expect(cluster.tickles.isEmpty, "the answers would go to the dead host")
     cluster.tell(2, .installed)
-    #expect(cluster.tickles == [Tickle(connection(2), .ack)])
+    #expect(cluster.tickles == [Tickle(connection: connection(2), flags: .ack)])
     cluster.run(for: .seconds(1))
     // The client uses the same port again.
     cluster.tell(2, .tracked(connection(2), isOpen: true))
@@ -92,7 +92,8 @@ struct ConnectionsTests {
     default: cluster.tell(1, .checked(works: false))
     }
     cluster.run(for: .seconds(4))
-    #expect(cluster.tickles.first == Tickle(connection(1), .ack) && cluster.rules[1].elsewhere.isEmpty)
+    #expect(
+      cluster.tickles.first == Tickle(connection: connection(1), flags: .ack) && cluster.rules[1].elsewhere.isEmpty)
   }
 
   @Test(
@@ -132,7 +133,7 @@ struct ConnectionsTests {
     cluster.run(for: .milliseconds(milliseconds - 1))
     #expect(cluster.tickles.isEmpty)
     cluster.run(for: .milliseconds(1))
-    #expect(cluster.tickles == [Tickle(connection(1), .ack)])
+    #expect(cluster.tickles == [Tickle(connection: connection(1), flags: .ack)])
   }
 
   @Test("Without a holder, connections are kept for 5 s, or for as long as the link is down", arguments: [true, false])

@@ -34,17 +34,12 @@ extension Hello {
     wire.knownStatus = knownStatus
     if let hardwareAddress { wire.hardwareAddress = hardwareAddress.bytes.wire }
     if let linkLocal { wire.linkLocal = linkLocal.wire }
-    wire.networks = networks.prefix(Self.maxNetworks).map { WireHello.Network($0) }
+    wire.networks = networks.prefix(Self.maxNetworks).map { network in
+      WireHello.Network.with { $0.digest = network.rawValue }
+    }
     wire.signingKey = UInt32(signingKey ?? 0)
     wire.lacksKey = lacksKey
     return wire
-  }
-}
-
-extension WireHello.Network {
-  fileprivate init(_ digest: AddressDigest) {
-    self.init()
-    self.digest = digest.rawValue
   }
 }
 

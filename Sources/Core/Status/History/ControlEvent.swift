@@ -74,9 +74,9 @@ public struct TransitionRecord: Codable, Sendable, Hashable {
   /// This node's transitions, the oldest first.
   public var transitions: [ControlEvent]
   /// The latest transitions that other nodes have reported, each with its `node`.
-  public var others: [ControlEvent]
+  public var others: [ControlEvent] = []
   /// When the addresses moved, the oldest first.
-  public var moves: [HistoryEntry]
+  public var moves: [HistoryEntry] = []
   /// Changes in a holder's health, split brains, and the outages that `verify` has measured; the oldest first.
   public var outages: [HistoryEntry] = []
   /// When addresses lost and regained their ready standby, the oldest first; nil from version 0.11.
@@ -85,11 +85,5 @@ public struct TransitionRecord: Codable, Sendable, Hashable {
   enum CodingKeys: String, CodingKey {
     case transitions, others, moves, outages
     case standbyChanges = "standby_changes"
-  }
-
-  public init(transitions: [ControlEvent], others: [ControlEvent] = [], moves: [HistoryEntry] = []) {
-    self.transitions = transitions
-    self.others = others
-    self.moves = moves
   }
 }

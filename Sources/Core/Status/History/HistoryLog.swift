@@ -85,10 +85,9 @@ public struct HistoryLog: Sendable {
   /// The response of `GET /v1/history`.
   public var record: TransitionRecord {
     let others = entries(in: .othersTransitions).compactMap(\.transition)
-    var record = TransitionRecord(transitions: transitions, others: others, moves: entries(in: .moves))
-    record.outages = entries(in: .outages).mergingObservers
-    record.standbyChanges = standbyChanges
-    return record
+    return TransitionRecord(
+      transitions: transitions, others: others, moves: entries(in: .moves),
+      outages: entries(in: .outages).mergingObservers, standbyChanges: standbyChanges)
   }
 
   private func entries(in share: Share) -> [HistoryEntry] { entries.filter { $0.share == share } }

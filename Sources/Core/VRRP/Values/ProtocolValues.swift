@@ -64,8 +64,6 @@ public enum AdvertisedPriority: Sendable, Hashable, Comparable {
     case .contending(let priority): priority.rawValue
     }
   }
-
-  public static func < (lhs: Self, rhs: Self) -> Bool { lhs.fieldValue < rhs.fieldValue }
 }
 
 /// The time between advertisements: 1–4095 centiseconds, 10 ms to 40.95 s. RFC 9568 §5.2.7
