@@ -76,7 +76,4 @@ public enum Terminal {
       try FileDescriptor.standardError.write(buffer, retryOnInterrupt: false)
     }
   }
-
-  /// Replaces the current line on standard error, which must be a terminal.
-  public static func showProgress(_ text: String) { writeToStandardError("\r\u{1b}[K" + text, terminator: "") }
 }

@@ -41,3 +41,8 @@ public final class Progress: Sendable {
     if isTerminal { Terminal.showProgress("") }
   }
 }
+
+extension Terminal {
+  /// Replaces the current line on standard error, which must be a terminal.
+  public static func showProgress(_ text: String) { writeToStandardError("\r\u{1b}[K" + text, terminator: "") }
+}
