@@ -5,7 +5,6 @@ import Failover
 import NetworkTypes
 import Peers
 import RouterTypes
-import VRRP
 
 /// What ``Connections`` must know about the cluster and this host.
 public struct ConnectionSettings: Sendable, Hashable {

@@ -1,5 +1,4 @@
 import NetworkTypes
-import VRRP
 
 /// Connections that no node serves any longer. Their clients would wait for hours, so the next holder of the address
 /// resets them. It sends each client a ``Tickle``, an empty TCP segment, and answers the client's reply with a reset.

@@ -3,7 +3,6 @@
 
 import NetworkTypes
 import RouterTypes
-import TextOutput
 import VRRP
 
 /// Runs all checks of a file. The checks of trackers, of `control`, and of conflicts between virtual routers are here;

@@ -1,6 +1,5 @@
 import NetworkTypes
 import RouterTypes
-import TextOutput
 import VRRP
 
 /// Checks whether the keys of one virtual router agree with each other, and with the file's nodes and trackers.

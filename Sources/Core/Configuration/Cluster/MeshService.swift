@@ -6,7 +6,6 @@
 
 import NetworkTypes
 import ProblemTypes
-import TextOutput
 
 /// A service with at least one port in the routing mesh.
 public struct MeshService: Codable, Sendable, Hashable {

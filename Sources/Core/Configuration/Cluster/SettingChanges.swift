@@ -1,7 +1,5 @@
 // Names the settings that differ between two cluster files, for the plan of a reload.
 
-import VRRP
-
 extension ClusterConfiguration {
   /// The keys whose values cannot be a secret.
   private static let publicKeys: Set<Substring> = [

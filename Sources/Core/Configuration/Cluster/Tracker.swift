@@ -1,7 +1,5 @@
 // A health check and its effect on the priority.
 
-import VRRP
-
 extension ClusterConfiguration {
   /// A health check. Every node runs it for itself.
   public struct Tracker: Sendable, Hashable {

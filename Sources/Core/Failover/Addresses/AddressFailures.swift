@@ -3,7 +3,6 @@
 
 import NetworkTypes
 import RouterTypes
-import VRRP
 
 /// The kernel's errors for one virtual router's addresses and routes, and the backoff after a refusal.
 public struct AddressFailures: Sendable {

@@ -6,7 +6,6 @@ import Peers
 import ProblemTypes
 import RouterTypes
 import TextOutput
-import VRRP
 
 /// The node's view of the host's interfaces.
 public struct HostInterfaces: Sendable {

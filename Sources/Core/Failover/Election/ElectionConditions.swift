@@ -1,6 +1,5 @@
 import NetworkTypes
 import RouterTypes
-import VRRP
 
 /// The inputs that an election needs from the rest of the node. `RouterHealth` computes them for each event, so the
 /// election does not have to know about trackers or links.

@@ -1,6 +1,5 @@
 import NetworkTypes
 import RouterTypes
-import VRRP
 
 /// The state of a handover in progress: the successor, and the current step. The logic is in `Election`.
 public struct Handover: Sendable {

@@ -1,6 +1,4 @@
 import NetworkTypes
-import Peers
-import RouterTypes
 import VRRP
 
 /// Before a standby takes over from a silent holder, it checks whether that holder still serves clients. This is the

@@ -7,7 +7,6 @@
 import NetworkTypes
 import Peers
 import RouterTypes
-import VRRP
 
 /// A node that could take over.
 public struct Candidate: Sendable, Hashable {

@@ -1,5 +1,4 @@
 import NetworkTypes
-import RouterTypes
 
 /// Finds the healthy standbys whose port has been closed for a minute, so that the status can warn before an address
 /// moves there. ``ClosedStandbyRule`` is faster, but leaves out nodes without a health check.

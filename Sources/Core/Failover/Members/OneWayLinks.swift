@@ -4,7 +4,6 @@
 import NetworkTypes
 import Peers
 import RouterTypes
-import TextOutput
 import VRRP
 
 /// Two nodes between which advertisements are lost.

@@ -1,5 +1,4 @@
 import NetworkTypes
-import Peers
 import VRRP
 
 /// Collects what one event causes: directives for the driver, and follow-ups that the node performs once at the end of

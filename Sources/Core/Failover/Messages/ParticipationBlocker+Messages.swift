@@ -2,8 +2,6 @@
 
 import ProblemTypes
 import RouterTypes
-import TextOutput
-import VRRP
 
 extension ParticipationBlocker {
   /// The blocker in words, with advice if there is any.

@@ -9,7 +9,6 @@ import NetworkTypes
 import Peers
 import ProblemTypes
 import RouterTypes
-import TextOutput
 import VRRP
 
 /// One node of the cluster, with all its virtual routers.

@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import RouterTypes
-import VRRP
 
 /// The state of a node that concerns all its virtual routers.
 public struct NodeConditions: Sendable {

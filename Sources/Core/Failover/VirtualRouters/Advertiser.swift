@@ -7,7 +7,6 @@
 import NetworkTypes
 import ProblemTypes
 import RouterTypes
-import TextOutput
 import VRRP
 
 /// One address that advertisements for a virtual router come from.

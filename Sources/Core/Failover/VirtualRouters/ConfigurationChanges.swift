@@ -1,7 +1,6 @@
 // Compares a node's configurations before and after a reload: matches new virtual routers with old ones, and describes
 // what has changed.
 
-import NetworkTypes
 import RouterTypes
 import VRRP
 

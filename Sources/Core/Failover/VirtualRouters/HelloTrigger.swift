@@ -1,7 +1,6 @@
 import NetworkTypes
 import Peers
 import RouterTypes
-import VRRP
 
 /// The parts of a virtual router's state whose change causes an early hello.
 struct AnnouncedState: Equatable {

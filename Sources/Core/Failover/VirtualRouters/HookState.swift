@@ -4,7 +4,6 @@
 import NetworkTypes
 import Peers
 import RouterTypes
-import VRRP
 
 /// The target role of one virtual router's hooks, and their progress toward it.
 public struct HookState: Sendable {

@@ -1,7 +1,6 @@
 import NetworkTypes
 import Peers
 import RouterTypes
-import VRRP
 
 /// How this node came to its present role in one virtual router. Failbacks, hellos, and the detection of split brains
 /// depend on it.

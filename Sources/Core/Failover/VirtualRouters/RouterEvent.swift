@@ -4,8 +4,6 @@ import NetworkTypes
 import Peers
 import ProblemTypes
 import RouterTypes
-import TextOutput
-import VRRP
 
 /// An event for one virtual router.
 ///

@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import ProblemTypes
-import TextOutput
 
 /// The addresses and problems of a summary, grouped and sorted for the status page.
 public struct AddressEntries {

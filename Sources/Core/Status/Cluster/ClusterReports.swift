@@ -3,7 +3,6 @@
 import NetworkTypes
 import Peers
 import RouterTypes
-import TextOutput
 import VRRP
 
 /// One live node's role in one virtual router, according to its report and its hellos.

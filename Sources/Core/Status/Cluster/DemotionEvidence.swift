@@ -1,7 +1,6 @@
 // Translates the nodes' reports into the input of `DemotionPolicy`, and a verdict into words.
 
 import Failover
-import TextOutput
 import VRRP
 
 extension ClusterView {

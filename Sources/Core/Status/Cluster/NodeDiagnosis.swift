@@ -2,7 +2,6 @@ import NetworkTypes
 import Peers
 import ProblemTypes
 import TextOutput
-import VRRP
 
 /// Collects the problems of the cluster's nodes for the status: what each one reports, or why no report of it arrives.
 struct NodeDiagnosis {

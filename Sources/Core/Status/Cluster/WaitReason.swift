@@ -1,5 +1,3 @@
-import TextOutput
-
 /// Why the next node must not be taken away yet. `vipctl wait` returns once there is no such reason.
 public enum WaitReason: Sendable, Hashable {
   case drained

@@ -2,8 +2,6 @@
 
 import NetworkTypes
 import RouterTypes
-import TextOutput
-import VRRP
 
 /// One event. `message` is for people; the other keys are for programs.
 public struct ControlEvent: Codable, Sendable, Hashable {

@@ -2,7 +2,6 @@
 // Other versions of vipd read and write this record too.
 
 import NetworkTypes
-import TextOutput
 
 extension HistoryEntry: Codable {
   /// The flat record. It describes a move unless `silence`, `splitBrain`, `isHealthy`, `hasStandby`, or `outage` is set.

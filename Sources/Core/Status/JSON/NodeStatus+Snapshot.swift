@@ -7,7 +7,6 @@ import NetworkTypes
 import Peers
 import ProblemTypes
 import RouterTypes
-import TextOutput
 import VRRP
 
 /// The daemon's measurements, which only the JSON and the metrics show.

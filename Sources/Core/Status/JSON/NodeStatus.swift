@@ -4,8 +4,6 @@
 // vipctl and vipd can have different versions: `--url` asks another host. So unknown keys are ignored, and keys that
 // are added after a release must be optional. A default value is not enough, because decoding still requires the key.
 
-import TextOutput
-
 /// One node's view of its cluster at one moment.
 public struct NodeStatus: Codable, Sendable, Hashable {
   public var cluster: String

@@ -1,7 +1,5 @@
 // The status of a node's trackers, its peers, and unknown senders.
 
-import VRRP
-
 /// The state of one health check on this node.
 public struct TrackerStatus: Codable, Sendable, Hashable {
   public var name: String

@@ -2,7 +2,6 @@
 
 import NetworkTypes
 import RouterTypes
-import VRRP
 
 /// Two nodes between which advertisements are lost in one direction.
 public struct OneWayLinkStatus: Codable, Sendable, Hashable {

@@ -3,7 +3,6 @@
 
 import Failover
 import NetworkTypes
-import TextOutput
 import VRRP
 
 /// Watches the whole cluster from one node. That node's state and the time go in, and directives come out.

@@ -5,7 +5,6 @@ import NetworkTypes
 import Peers
 import ProblemTypes
 import RouterTypes
-import TextOutput
 import VRRP
 
 extension ReportMessage {
