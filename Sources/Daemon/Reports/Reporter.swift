@@ -64,7 +64,7 @@ final class Reporter {
   ///   - reason: what the election has seen.
   ///   - cause: why the addresses moved, as in the history.
   func record(_ transition: Transition, of router: VirtualRouterConfiguration, reason: String, cause: String?) {
-    var message = "\(router.name): \(transition.from) → \(transition.to): \(reason)"
+    var message = "\(router.name): \(transition.from.rawValue) → \(transition.to.rawValue): \(reason)"
     if let cause { message += "; cause: \(cause)" }
     logger.notice("\(message)")
     for family in router.families {
@@ -109,8 +109,4 @@ extension Logger {
     case .error: error("\(message.text)")
     }
   }
-}
-
-extension StateName: CustomStringConvertible {
-  public var description: String { rawValue }
 }

@@ -98,9 +98,6 @@ public struct OpenRequest<Response: Sendable>: Sendable {
     self.send = send
   }
 
-  /// Whether the last call of ``response()`` has timed out.
-  public var isOpen: Bool { pending != nil }
-
   /// How long the open request has been without a response; zero if none is open.
   public var age: Duration { pending?.age ?? .zero }
 

@@ -4,35 +4,29 @@ import Subprocess
 import SystemPackage
 
 /// What a program printed.
-public struct ProgramResult: Sendable {
-  public var isSuccess: Bool
-  public var output: String
-  /// The last line of its standard error.
-  public var error: String
+struct ProgramResult: Sendable {
+  var isSuccess: Bool
+  var output: String
 }
 
 /// Runs the tools of this host.
-public enum Programs {
+enum Programs {
   private static let timeout = Duration.seconds(10)
   private static let maxOutputBytes = 1 << 20
-  private static let maxErrorBytes = 65_536
 
   /// Runs a program until it ends, for ten seconds at most. Its output is parsed, so systemd's colors are turned off.
   ///
-  /// - Parameter program: a path, or a name to search for.
+  /// - Parameter program: a name to search for.
   /// - Returns: nil if the program does not exist or timed out.
-  public static func run(_ program: String, _ arguments: [String]) async -> ProgramResult? {
+  static func run(_ program: String, _ arguments: [String]) async -> ProgramResult? {
     await withTaskGroup(of: ProgramResult?.self) { group in
       group.addTask {
         guard
           let result = try? await Subprocess.run(
-            program.contains("/") ? .path(FilePath(program)) : .name(program), arguments: Arguments(arguments),
-            environment: .inherit.updating(["SYSTEMD_COLORS": "0"]), workingDirectory: "/",
-            output: .string(limit: maxOutputBytes), error: .string(limit: maxErrorBytes))
+            .name(program), arguments: Arguments(arguments), environment: .inherit.updating(["SYSTEMD_COLORS": "0"]),
+            workingDirectory: "/", output: .string(limit: maxOutputBytes), error: .discarded)
         else { return nil }
-        let error = result.standardError.split(separator: "\n").last.map(String.init) ?? ""
-        return ProgramResult(
-          isSuccess: result.terminationStatus.isSuccess, output: result.standardOutput, error: error)
+        return ProgramResult(isSuccess: result.terminationStatus.isSuccess, output: result.standardOutput)
       }
       group.addTask {
         try? await Task.sleep(for: timeout)
