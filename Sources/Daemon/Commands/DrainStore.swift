@@ -1,4 +1,3 @@
-import ControlAPI
 import Failover
 import HostTools
 import Logging

@@ -8,7 +8,6 @@ import Logging
 import NIOCore
 import NIOHTTP1
 import Status
-import TextOutput
 
 /// The state that the connections of the Unix socket share, or those of the TCP port. It runs on their event loop.
 actor ControlClients {

@@ -1,5 +1,3 @@
-import TextOutput
-
 /// Serves LivePage.html, which is embedded in the program.
 enum LivePage {
   /// The page's text, split at the placeholders for the nonce.

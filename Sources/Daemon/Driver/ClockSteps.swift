@@ -4,7 +4,6 @@
 import HostTools
 import NetworkTypes
 import Status
-import TextOutput
 
 /// Steps of the clock that were detected.
 struct ClockSteps: Sendable {

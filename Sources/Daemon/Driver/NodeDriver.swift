@@ -18,7 +18,6 @@ import NetworkTypes
 import Peers
 import RouterTypes
 import Status
-import TextOutput
 import VRRP
 import Watches
 

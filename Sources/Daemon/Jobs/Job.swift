@@ -13,7 +13,6 @@ import HookScheduling
 import NetworkTypes
 import RouterTypes
 import Status
-import VRRP
 
 /// What vipd asks a helper to do until further notice. The names of cases and labels are JSON keys.
 enum Job: Codable, Sendable {

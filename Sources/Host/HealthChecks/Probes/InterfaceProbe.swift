@@ -1,5 +1,4 @@
 import CLinux
-import NetworkTypes
 import Watches
 
 /// The tracker kind `interface`: does another link of this host have carrier, for example the uplink to the Internet?

@@ -3,7 +3,6 @@ import Configuration
 import Glibc
 import HostTools
 import NetworkTypes
-import TextOutput
 import Watches
 
 /// The tracker kind `process`: are enough processes of a name running?

@@ -1,6 +1,5 @@
 import Configuration
 import ControlAPI
-import TextOutput
 
 /// A node that `vipctl apply` has reached and locked, and on which it has tried the new file.
 struct Trial: Sendable {

@@ -1,8 +1,6 @@
 // Makes valid names for the cluster file of the names in keepalived.conf, which may have any character.
 
 import Configuration
-import NetworkTypes
-import VRRP
 
 extension Name {
   /// Replaces the characters that the cluster file does not allow, and adds a number if the name is taken.

@@ -1,7 +1,6 @@
 import Configuration
 import NetworkTypes
 import RouterTypes
-import TextOutput
 import VRRP
 
 /// Converts how a virtual router uses the network: its transport, its minimum TTL, and the interfaces of its addresses.

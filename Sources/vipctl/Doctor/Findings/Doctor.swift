@@ -6,7 +6,6 @@ import LinuxNetwork
 import NetworkTypes
 import ProblemTypes
 import Status
-import TextOutput
 import VRRP
 
 /// Examines one node for `vipctl doctor`.

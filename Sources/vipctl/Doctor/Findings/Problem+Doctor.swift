@@ -1,7 +1,6 @@
 // A problem as `vipctl doctor` prints it: what was seen, why it matters, and what to do.
 
 import ProblemTypes
-import TextOutput
 
 extension Problem {
   /// A finding of the doctor.

@@ -2,7 +2,6 @@ import Configuration
 import NetworkTypes
 import ProblemTypes
 import RouterTypes
-import TextOutput
 import VRRP
 
 /// Compares the advertisements on the network with the cluster file. Pure: the recorded advertisements are passed in.

@@ -2,7 +2,6 @@
 
 import HostTools
 import ProblemTypes
-import TextOutput
 
 /// The capabilities of this process.
 struct Capabilities: Sendable {

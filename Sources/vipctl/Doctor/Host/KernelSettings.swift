@@ -2,7 +2,6 @@ import Configuration
 import HostTools
 import NetworkTypes
 import ProblemTypes
-import TextOutput
 
 /// Checks kernel settings (sysctl) that can break an address that moves between hosts. For many settings the kernel
 /// combines the interface's value with that of `all`.

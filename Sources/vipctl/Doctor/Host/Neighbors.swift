@@ -5,7 +5,6 @@ import LinuxNetwork
 import NetworkTypes
 import ProblemTypes
 import Status
-import TextOutput
 import VRRP
 
 /// Sends ARP and neighbor discovery requests to find peers that cannot be reached, and hosts that have a virtual

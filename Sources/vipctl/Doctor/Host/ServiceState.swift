@@ -1,5 +1,4 @@
 import ProblemTypes
-import TextOutput
 
 /// Checks whether vipd's service is enabled but not running.
 enum ServiceState {
