@@ -15,11 +15,13 @@ struct PeerCredentials: Sendable, Hashable {
   /// The primary group and all supplementary groups.
   var groups: Set<gid_t>
 
-  init(user: uid_t, groups: Set<gid_t>) {
-    self.user = user
-    self.groups = groups
-  }
+  var isRoot: Bool { user == 0 }
 
+  /// The user's name. May block, but not for root, whose commands must work even if the server with the names is down.
+  var name: String { isRoot ? "root" : userName(user) }
+}
+
+extension PeerCredentials {
   /// Reads the credentials of the channel's client; nil if the kernel does not provide them.
   init?(of channel: any Channel) {
     let descriptor = try? channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
@@ -32,11 +34,6 @@ struct PeerCredentials: Sendable, Hashable {
     guard count >= 0 else { return nil }
     self.init(user: user, groups: Set(groups.prefix(Int(count)) + [group]))
   }
-
-  var isRoot: Bool { user == 0 }
-
-  /// The user's name. May block, but not for root, whose commands must work even if the server with the names is down.
-  var name: String { isRoot ? "root" : userName(user) }
 }
 
 /// Who may send commands: root, the members of a group, and the user who started vipd without root.

@@ -14,7 +14,7 @@ import TextOutput
 
 /// The HTTP server that reports this node's status and accepts admins' commands.
 public final class ControlServer: Sendable {
-  private let group: MultiThreadedEventLoopGroup
+  let group: MultiThreadedEventLoopGroup
   private let socket: ControlSocket
   private let unixListener: ControlListener
   let tcpListener: Mutex<ControlListener?>
@@ -25,7 +25,7 @@ public final class ControlServer: Sendable {
   /// That leaves threads behind, one of which wakes up every second for as long as vipd runs.
   ///
   /// - Parameters:
-  ///   - socket: ``stop()`` closes it and removes its file.
+  ///   - socket: ``close()`` closes it and removes its file.
   ///   - listen: IP address and port for TCP, which is read-only; nil for none. With port 0, the kernel chooses one.
   ///   - source: The daemon.
   ///   - permissions: Who may send commands.
@@ -64,15 +64,9 @@ public final class ControlServer: Sendable {
     tcpListener.withLock { $0 = ControlListener(new.descriptor, name: new.name, tcpClients) }
   }
 
-  /// Closes the server, and ends its threads. NIO needs the shared thread pool for that, so a process that is about to
-  /// exit calls only ``close()``.
-  func stop() async {
-    await close()
-    // Fails only if it was shut down before.
-    try? await group.shutdownGracefully()
-  }
-
   /// Closes event streams, waits a moment for responses in progress, and removes the socket's file.
+  ///
+  /// The threads stay until the process exits, because NIO needs the shared thread pool to end them.
   func close() async {
     socket.removeFile()
     // At the same time, because the port's thread may be busy.

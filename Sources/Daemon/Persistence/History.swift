@@ -23,13 +23,10 @@ public final class History: Sendable {
     var lineCount = 0
   }
 
-  /// Creates an empty history that is kept only in memory.
-  public convenience init() { self.init(nil) }
-
   /// - Parameters:
   ///   - file: nil if the history is not saved.
   ///   - report: gets errors, on any thread.
-  init(_ file: PersistentFile?, report: @escaping @Sendable (ControlFailure) -> Void = { _ in }) {
+  init(_ file: PersistentFile? = nil, report: @escaping @Sendable (ControlFailure) -> Void = { _ in }) {
     self.file = file
     self.report = report
     do throws(ControlFailure) {

@@ -380,6 +380,12 @@ extension ControlServer {
   var tcpPort: Int { tcpAddress?.port ?? 0 }
 
   func connectionCount() async -> Int { await unixClients.count + tcpClients.count }
+
+  /// Closes the server, and ends its threads.
+  func stop() async {
+    await close()
+    try? await group.shutdownGracefully()
+  }
 }
 
 extension ControlClients {

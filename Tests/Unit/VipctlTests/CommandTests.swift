@@ -355,6 +355,14 @@ private func withDaemon(
   await server.stop()
 }
 
+extension ControlServer {
+  /// Closes the server, and ends its threads.
+  fileprivate func stop() async {
+    await close()
+    try? await group.shutdownGracefully()
+  }
+}
+
 /// Runs a server on a Unix socket that sends `answer` to each client and closes the connection.
 private func withServer(saying answer: String, _ body: (String) async throws -> Void) async throws {
   let directory = TemporaryDirectory()

@@ -22,14 +22,9 @@ public struct TrackerHost: Sendable {
 
   /// - Parameter helperUser: the user of check scripts that name none, if root runs them in place of vipd-checks. By
   ///   default, they run as this process's user.
-  public init(helperUser: String? = nil) {
-    descriptors = CheckLoop.shared
-    self.helperUser = helperUser
-  }
-
-  init(descriptors: any DescriptorWaiting) {
+  public init(helperUser: String? = nil, descriptors: any DescriptorWaiting = CheckLoop.shared) {
     self.descriptors = descriptors
-    helperUser = nil
+    self.helperUser = helperUser
   }
 
   /// Repeats the check until the task is cancelled, and reports each result. When this returns, the tracker has no
