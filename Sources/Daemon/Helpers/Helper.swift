@@ -30,7 +30,7 @@ public struct Helper {
   /// The running jobs other than hooks, by their IDs.
   private var tasks: [String: Task<Void, Never>] = [:]
   /// The signal of each tracker job, by its ID.
-  private var recheckSignals: [String: RecheckSignal] = [:]
+  private var recheckSignals: [String: WakeSignal] = [:]
   /// Canceled tasks, whose scripts may still run.
   private let canceledTasks = DispatchGroup()
   private var hooks = HookRunners()
@@ -133,7 +133,7 @@ extension Helper {
     switch job {
     case .tracker(let digest, let wasUp, let mesh, let isQuiet):
       let tracker = try definitions.tracker(digest)
-      let signal = RecheckSignal()
+      let signal = WakeSignal()
       recheckSignals[id] = signal
       // The other kinds read files in /proc, which may block.
       tasks[id] = Task(executorPreference: tracker.kind.isPolled ? loop : nil) {

@@ -10,10 +10,9 @@ public final class Run<Outcome: Sendable>: Sendable {
     var outcome: Outcome?
     /// The task that runs the operation; nil if the operation has its own thread.
     var task: Task<Void, Never>?
-    /// Sleeps until the timeout of the caller that waits, and is cancelled when there is an outcome.
-    var timer: Task<Void, Never>?
   }
   private let state = Mutex(State())
+  private let ended = WakeSignal()
   private let started = Instant.now()
 
   /// Creates a run whose operation is given later, with ``start(on:_:)``.
@@ -47,11 +46,8 @@ public final class Run<Outcome: Sendable>: Sendable {
   public func cancel() { state.withLock { $0.task }?.cancel() }
 
   private func end(_ outcome: Outcome) {
-    let timer = state.withLock { state in
-      state.outcome = outcome
-      return state.timer
-    }
-    timer?.cancel()
+    state.withLock { $0.outcome = outcome }
+    ended.raise()
   }
 
   /// Returns when the operation has ended, at the timeout, or when the task is cancelled. Only one task can wait at a
@@ -62,20 +58,10 @@ public final class Run<Outcome: Sendable>: Sendable {
   /// - Returns: Nil if the operation continues.
   public func outcome(within timeout: Duration) async -> Outcome? {
     let end = SuspendingClock.now + timeout
-    let timer = Task(executorPreference: CheckLoop.shared.executor) {
+    await ended.interrupting {
       while SuspendingClock.now < end, !Task.isCancelled {
         await CheckLoop.shared.sleep(until: .now() + SuspendingClock.now.duration(to: end))
       }
-    }
-    let hasEnded = state.withLock { state in
-      state.timer = timer
-      return state.outcome != nil
-    }
-    if hasEnded { timer.cancel() }
-    await withTaskCancellationHandler {
-      await timer.value
-    } onCancel: {
-      timer.cancel()
     }
     // An outcome that arrived with the timeout counts: on a busy host, the timeout may be noticed late.
     return state.withLock { $0.outcome }

@@ -90,7 +90,7 @@ import Watches
 
   /// Expects that a tracker runs exactly this many checks before it waits for its interval of an hour.
   private func expectChecks(
-    _ count: Int, of probe: StubProbe, fall: Int = 1, recheck: RecheckSignal = RecheckSignal()
+    _ count: Int, of probe: StubProbe, fall: Int = 1, recheck: WakeSignal = WakeSignal()
   ) async throws {
     let log = ReportLog()
     let hourly = tracker(shell("unused"), interval: .seconds(3600), timeout: .milliseconds(10), fall: fall)
@@ -107,7 +107,7 @@ import Watches
 
   @Test("A quiet tracker leaves out repeated results, but neither a requested one nor a step toward `fall`")
   func quiet() async throws {
-    let recheck = RecheckSignal()
+    let recheck = WakeSignal()
     let checks = Counter()
     let probe = StubProbe {
       let number = checks.value.add(1, ordering: .relaxed).newValue
@@ -126,7 +126,7 @@ import Watches
 
   @Test("A recheck that is requested during a check causes one more check")
   func recheckDuringCheck() async throws {
-    let recheck = RecheckSignal()
+    let recheck = WakeSignal()
     let checks = Counter()
     let probe = StubProbe {
       let isFirst = checks.value.add(1, ordering: .relaxed).oldValue == 0

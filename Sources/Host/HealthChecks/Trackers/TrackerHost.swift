@@ -33,11 +33,12 @@ public struct TrackerHost: Sendable {
   /// - Parameters:
   ///   - wasUp: the earlier state, from which `rise` and `fall` count. With nil, the first check decides alone.
   ///   - mesh: the service in Swarm's routing mesh that the tracker checks, if any.
-  ///   - recheck: triggers an early check.
+  ///   - recheck: triggers an early check, so that two nodes can compare results of the same moment. A request that
+  ///     arrives during a check causes another one.
   ///   - isQuiet: whether a result that only repeats the last ones is reported just every few seconds.
   public func run(
     _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil, mesh: MeshService? = nil,
-    recheck: RecheckSignal = RecheckSignal(), isQuiet: Bool = false,
+    recheck: WakeSignal = WakeSignal(), isQuiet: Bool = false,
     report: @Sendable (TrackerReport) -> Void
   ) async {
     await run(
@@ -71,7 +72,7 @@ public struct TrackerHost: Sendable {
 
   func run(
     _ probe: consuming some Probe, _ tracker: ClusterConfiguration.Tracker, wasUp: Bool? = nil,
-    recheck: RecheckSignal = RecheckSignal(), isQuiet: Bool = false,
+    recheck: WakeSignal = WakeSignal(), isQuiet: Bool = false,
     _ report: @Sendable (TrackerReport) -> Void
   ) async {
     var latest = TrackerReport(pending: tracker)

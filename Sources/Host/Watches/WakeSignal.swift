@@ -1,10 +1,7 @@
-// Wakes a tracker before its interval is over, so that two nodes can compare results of the same moment.
-
 import Synchronization
-import Watches
 
-/// A request for an early check. A request that arrives during a check causes another one.
-public final class RecheckSignal: Sendable {
+/// Ends a wait early. A signal that is raised while nothing waits ends the next wait.
+public final class WakeSignal: Sendable {
   private struct State {
     var isRaised = false
     var sleeper: Task<Void, Never>?
@@ -13,7 +10,7 @@ public final class RecheckSignal: Sendable {
 
   public init() {}
 
-  /// Requests a check. Any thread may call this.
+  /// Any thread may call this.
   public func raise() {
     let sleeper = state.withLock { state in
       state.isRaised = true
@@ -22,11 +19,11 @@ public final class RecheckSignal: Sendable {
     sleeper?.cancel()
   }
 
-  /// Returns whether a check was requested, and discards the request, because a check begins.
-  func take() -> Bool { state.withLock { exchange(&$0.isRaised, with: false) } }
+  /// Returns whether the signal was raised, and lowers it.
+  public func take() -> Bool { state.withLock { exchange(&$0.isRaised, with: false) } }
 
-  /// Runs `rest`, and cancels it if a check is requested.
-  func interrupting(_ rest: @escaping @Sendable () async -> Void) async {
+  /// Runs `rest`, and cancels it if the signal is raised.
+  public func interrupting(_ rest: @escaping @Sendable () async -> Void) async {
     let sleeper = Task(executorPreference: CheckLoop.shared.executor) { await rest() }
     let isRaised = state.withLock { state in
       state.sleeper = sleeper
