@@ -41,9 +41,8 @@ actor RunningNode {
     var watchdog: Watchdog?
     /// The warning that check scripts can read a credential; nil if they cannot.
     var exposedCredential: Problem?
-    /// Why the state and the history cannot be saved now; nil if they can.
-    var diskProblem: @Sendable () -> Problem? = { nil }
-    var retryFailedWrites: @Sendable () -> Void = {}
+    /// The files for the state and the history; nil if they are not saved.
+    var disk: StateDisk?
   }
 
   /// Why the loop ends.
@@ -101,7 +100,7 @@ actor RunningNode {
     alerts = Alerts(context, monitor: monitor)
     monitorDriver = MonitorDriver(
       monitor, context, history: setup.history, verifications: trackers.verifications, alerts: alerts)
-    drains = DrainStore(context)
+    drains = DrainStore(context: context)
     reloader = Reloader(
       context, source: setup.source, loaded: setup.configuration, trackers: trackers, hooks: hooks,
       alerts: alerts, allowsRoot: setup.allowsRoot)
@@ -298,7 +297,7 @@ actor RunningNode {
   }
 
   private func secondPassed(at now: Instant) {
-    setup.retryFailedWrites()
+    setup.disk?.retryFailedWrites()
     for helper in context.helpers.values { helper.startThreadIfNeeded() }
     detectSilentChanges(at: now)
     for router in driver.node.routers where router.lacksLink {

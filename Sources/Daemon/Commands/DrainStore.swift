@@ -40,12 +40,8 @@ struct DrainOrder: Codable, Sendable, Hashable {
 ///
 /// A drain with a time limit ends after that time, whatever happens to the host and its clock. A drain without one ends
 /// with the host's next boot. `vipctl resume` ends both.
-final class DrainStore {
-  private let context: NodeContext
-
-  init(_ context: NodeContext) {
-    self.context = context
-  }
+struct DrainStore {
+  let context: NodeContext
 
   /// The drain that is in effect; nil if this node is not drained.
   var current: DrainOrder? { context.store.state.drain }

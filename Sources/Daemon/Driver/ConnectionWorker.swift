@@ -136,15 +136,15 @@ extension ConnectionWorker {
   /// Reads the kernel's reports of opened and closed connections. The first report after a pause wakes this thread, and
   /// later ones are read in batches.
   private func readChanges(_ host: ConnectionHost, at now: Instant) {
-    let (count, isComplete) = host.readChanges { connections.handle(.tracked($0, isOpen: $1), at: now) }
+    let (count, isComplete) = host.tracking.readChanges { connections.handle(.tracked($0, isOpen: $1), at: now) }
     if !isComplete { hasLostChanges = true }
     if count > 0 {
-      if nextReading == nil { loop.unwatch(host.changeDescriptor) }
+      if nextReading == nil { loop.unwatch(host.tracking.descriptor) }
       // Counted from the end of the reading, so that clients cannot keep this real-time thread busy.
       nextReading = .now() + Connections.tick
     } else if let due = nextReading, due <= now {
       nextReading = nil
-      try? loop.watch(host.changeDescriptor) { self.step() }
+      try? loop.watch(host.tracking.descriptor) { self.step() }
     }
   }
 
@@ -199,7 +199,7 @@ extension ConnectionWorker {
   private func dump(_ host: ConnectionHost, at now: Instant) {
     var open: Set<ClientConnection>?
     if !connections.scope.addresses.isEmpty {
-      attempt { () throws(HostNetworkFailure) in open = try host.openConnections() }
+      attempt { () throws(HostNetworkFailure) in open = try host.tracking.openConnections() }
     }
     connections.handle(.dumped(open), at: now)
     hasLostChanges = false
@@ -219,7 +219,7 @@ extension ConnectionWorker {
       }
       publish(status)
     }
-    host.forget(work.forgotten)
+    host.tracking.forget(work.forgotten)
     // Tickles are sent after the rules have changed: the old rules would forward the replies of this host's programs.
     send(work.tickles, on: host)
   }

@@ -98,7 +98,7 @@ struct StatusInputs: Sendable {
 
   private var warnings: [Problem] {
     var warnings = configuration.trackers.compactMap { trackers[$0.name.rawValue]?.stallProblem }
-    warnings += fileProblems + [setup.exposedCredential, setup.diskProblem()].compactMap(\.self)
+    warnings += fileProblems + [setup.exposedCredential, setup.disk?.problem].compactMap(\.self)
     warnings += portProblems + keepalivedProblems + meshProblems + monitor.latest.alerts.problems
     return warnings + (setup.connections?.status.problems ?? [])
   }

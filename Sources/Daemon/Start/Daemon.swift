@@ -53,13 +53,9 @@ public final class Daemon: Sendable {
   public func run() -> Int32 {
     clinux_report_crashes("vipd \(vipdVersion)")
     clinux_release_relocations()
-    return reportingFailure { try operate(try assemble()) }
-  }
-
-  private func reportingFailure(_ body: () throws -> Int32) -> Int32 {
     defer { LogOutput.shared.flush(until: .now() + .milliseconds(500)) }
     do {
-      return try body()
+      return try operate(try assemble())
     } catch let failure as ConfigurationFailure {
       logger.critical("\(failure.message)")
       return Self.configurationError
@@ -127,11 +123,10 @@ public final class Daemon: Sendable {
         history: history,
         connections: try ConnectionWorker(
           cluster: "\(loaded.cluster.name)", lists: host.connectionSockets, logger: logger),
-        watchdog: ServiceManager.watchdog, exposedCredential: exposedCredential, diskProblem: { disk.problem },
-        retryFailedWrites: disk.retryFailedWrites),
+        watchdog: ServiceManager.watchdog, exposedCredential: exposedCredential, disk: disk),
       loop: loop, host: host)
     // The threads for addresses and connections keep real-time scheduling too. All others get normal scheduling.
-    RealTime.keepToThisThread()
+    keep_real_time_to_this_thread()
     try WorkerThread.startAll()
     LogOutput.shared.startThread()
     Descriptors.reserve()

@@ -149,7 +149,7 @@ enum Privileges {
 /// Real-time scheduling and locked memory for the VRRP thread, so that a busy host does not look dead.
 enum RealTime {
   /// Requests SCHED_RR for the calling thread, and locks the process's memory. New threads inherit SCHED_RR until
-  /// ``keepToThisThread()``.
+  /// `keep_real_time_to_this_thread()`.
   static func request(_ logger: Logger) {
     // The service manager may have set it already.
     if !is_real_time(), become_real_time(realTimePriority) != 0 {
@@ -162,7 +162,4 @@ enum RealTime {
         "memory is not locked: \(cause) (needs CAP_SYS_RESOURCE or LimitMEMLOCK=infinity); continuing without")
     }
   }
-
-  /// Threads and processes that start from now on get normal scheduling.
-  static func keepToThisThread() { keep_real_time_to_this_thread() }
 }

@@ -402,9 +402,7 @@ extension LinuxHost {
 
   /// Sends the requests of ``NetworkRoutes``. Errors are ignored, as the kernel ignores them for its own routes to an
   /// address's network. Each renewal repeats the requests.
-  private func changeNetworkRoutes(_ requests: [[UInt8]]) {
-    if !requests.isEmpty { _ = route.exchange(requests) }
-  }
+  private func changeNetworkRoutes(_ requests: [[UInt8]]) { _ = route.exchange(requests) }
 
   private func successes(
     among placements: [AddressPlacement], _ results: [Result<Void, HostNetworkFailure>]

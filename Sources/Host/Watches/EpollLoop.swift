@@ -10,7 +10,6 @@ import Glibc
 import HostTools
 import NetworkTypes
 import Synchronization
-import SystemPackage
 import TextOutput
 
 /// A single-threaded event loop. It uses the thread that calls ``run()``.
@@ -196,17 +195,15 @@ public struct EpollLoopFailure: Error, CustomStringConvertible {
 
 /// A file descriptor that is closed with its owner.
 private final class LoopDescriptor: Sendable {
-  private let descriptor: FileDescriptor
-
-  var number: CInt { descriptor.rawValue }
+  let number: CInt
 
   /// - Parameter number: the result of the system call `operation`; negative if it has failed.
   init(_ number: CInt, _ operation: String) throws(EpollLoopFailure) {
     guard number >= 0 else { throw EpollLoopFailure(operation: operation, code: errno) }
-    descriptor = FileDescriptor(rawValue: number)
+    self.number = number
   }
 
-  deinit { try? descriptor.close() }
+  deinit { Glibc.close(number) }
 }
 
 extension timespec {

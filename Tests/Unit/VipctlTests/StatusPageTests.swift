@@ -247,8 +247,7 @@ import TextOutput
     status.configuration.rejected = evil
     let text =
       Self.page(status) + ProbeResult(status.summarized).line
-      + EventLine(ControlEvent(time: evil, kind: .address, message: evil))
-      .text(TextStyle(isColored: false))
+      + ControlEvent(time: evil, kind: .address, message: evil).text(TextStyle(isColored: false))
     for scalar in text.unicodeScalars where scalar != "\n" {
       #expect(scalar.properties.generalCategory != .control)
       #expect(scalar != "\u{202e}")

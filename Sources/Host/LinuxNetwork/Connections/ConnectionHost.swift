@@ -20,7 +20,7 @@ public final class ConnectionHost {
   /// How long to wait for the kernel to add a local route. A longer wait would endanger the renewal of the rules' lease.
   private static let maxLocalRouteDelay = Duration.seconds(1)
 
-  private let tracking: ConnectionTracking
+  public let tracking: ConnectionTracking
   private let route: NetlinkSocket
   /// The sockets on which lists of connections travel between nodes.
   public let lists: EnvelopeSockets
@@ -194,24 +194,6 @@ extension ConnectionHost {
 // MARK: - Connections and lists
 
 extension ConnectionHost {
-  /// The descriptor that is readable when a connection has changed.
-  public var changeDescriptor: CInt { tracking.descriptor }
-
-  /// Passes each queued report of connection tracking to `body`.
-  ///
-  /// - Returns: The number of reports, and whether none were lost.
-  public func readChanges(_ body: (ClientConnection, _ isOpen: Bool) -> Void) -> (count: Int, isComplete: Bool) {
-    tracking.readChanges(body)
-  }
-
-  /// The open connections to the watched addresses that end on this host.
-  ///
-  /// - Throws: If connection tracking cannot be read.
-  public func openConnections() throws(HostNetworkFailure) -> Set<ClientConnection> { try tracking.openConnections() }
-
-  /// Deletes these connections from the kernel's connection tracking. Errors are ignored.
-  public func forget(_ connections: [ClientConnection]) { tracking.forget(connections) }
-
   /// Whether packets to the address are delivered to this host. For a new IPv6 address, the kernel adds that route a
   /// moment later.
   public func receivesPackets(to address: IPAddress) -> Bool {

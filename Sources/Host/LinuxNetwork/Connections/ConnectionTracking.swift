@@ -5,7 +5,7 @@ import NetworkTypes
 
 /// Reads the TCP connections to virtual addresses from the kernel's connection tracking. Unlike the list of sockets, it
 /// also has those that NAT passes to a container, and it reports changes.
-final class ConnectionTracking {
+public final class ConnectionTracking {
   private let requests: NetlinkSocket
   private let reports: NetlinkSocket
 
@@ -26,7 +26,7 @@ final class ConnectionTracking {
   }
 
   /// The descriptor that is readable when a report is queued.
-  var descriptor: CInt { reports.descriptor }
+  public var descriptor: CInt { reports.descriptor }
 
   /// Subscribes to reports unless the scope is empty. A subscriber makes the kernel load connection tracking, and
   /// report each change.
@@ -52,7 +52,7 @@ final class ConnectionTracking {
   /// Passes the queued reports about connections that end on this host to `body`.
   ///
   /// - Returns: The number of reports, and whether none were lost.
-  func readChanges(_ body: (ClientConnection, _ isOpen: Bool) -> Void) -> (count: Int, isComplete: Bool) {
+  public func readChanges(_ body: (ClientConnection, _ isOpen: Bool) -> Void) -> (count: Int, isComplete: Bool) {
     var isComplete = true
     let maxReads = 32_768
     for count in 0..<maxReads {
@@ -68,7 +68,8 @@ final class ConnectionTracking {
     return (maxReads, isComplete)
   }
 
-  func openConnections() throws(HostNetworkFailure) -> Set<ClientConnection> {
+  /// The open connections to the scope's addresses that end on this host.
+  public func openConnections() throws(HostNetworkFailure) -> Set<ClientConnection> {
     Set(try Self.list(scope, on: requests).lazy.filter(\.endsHere).map(\.connection))
   }
 
@@ -82,7 +83,8 @@ final class ConnectionTracking {
     }
   }
 
-  func forget(_ connections: [ClientConnection]) { _ = requests.exchange(connections.map(Self.deletion)) }
+  /// Deletes the entries of these connections. Errors are ignored.
+  public func forget(_ connections: [ClientConnection]) { _ = requests.exchange(connections.map(Self.deletion)) }
 
   /// The type of a netlink message: the subsystem in the high byte, and the kind of message in the low one.
   fileprivate static func messageType(_ kind: cntl_msg_types) -> Int {

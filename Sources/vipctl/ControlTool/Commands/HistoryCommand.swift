@@ -45,7 +45,7 @@ struct HistoryCommand: AsyncParsableCommand {
     if details {
       let transitions = (record.transitions + record.others).filter { $0.time >= begin }.sorted { $0.time < $1.time }
       for event in transitions.suffix(limit ?? transitions.count) {
-        Terminal.write(try EventLine(event).output(asJSON: json, color.style))
+        Terminal.write(try event.line(asJSON: json, color.style))
       }
     } else {
       let entries = record.moves + record.outages + standbyChanges

@@ -26,7 +26,7 @@ struct WatchCommand: AsyncParsableCommand {
     if Terminal.isTerminal, !lines, !json { return try await showStatus() }
     try await daemon.client.followEvents { result in
       switch result {
-      case .success(let event): Terminal.write(try EventLine(event).output(asJSON: json, color.style))
+      case .success(let event): Terminal.write(try event.line(asJSON: json, color.style))
       case .failure(let reason): Terminal.report("\(reason); trying again")
       }
     }
@@ -84,7 +84,7 @@ struct WatchCommand: AsyncParsableCommand {
     }
     if !recent.isEmpty {
       text += "\n" + style("LATEST EVENTS", .dim) + "\n"
-      for event in recent { text += EventLine(event).text(style) + "\n" }
+      for event in recent { text += event.text(style) + "\n" }
     }
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false).prefix(Terminal.rows - 1)
     // Overwrite the old text, and erase only what is left of it. Clearing the screen would flicker.

@@ -48,17 +48,13 @@ struct HelperAccess {
 
 /// Whether the user can read the file. Nil if there is no such user, or if the doctor is not root. All of vipd's
 /// processes are in the group vipd.
-func canRead(_ path: String, as user: String, adding groups: [gid_t] = []) -> Bool? {
+func canRead(_ path: String, as user: String, adding extraGroups: [gid_t] = []) -> Bool? {
   guard let account = Account(named: user)?.inHelper else { return nil }
-  return canRead(path, user: account.id, group: account.group, groups: account.groups + groups)
-}
-
-/// Whether a process with these IDs can read the file. Nil if this process is not root.
-private func canRead(_ path: String, user: uid_t, group: gid_t, groups: [gid_t] = []) -> Bool? {
+  let groups = account.groups + extraGroups
   let result = Mutex<Bool?>(nil)
   // A separate thread takes on the user's identity for file access, so that the rest of the doctor stays root.
   HostThread(named: "vipd-as-user") {
-    guard clinux_access_files_as(user, group, groups, groups.count) else { return }
+    guard clinux_access_files_as(account.id, account.group, groups, groups.count) else { return }
     result.withLock { $0 = SmallFile.head(path, limit: 1) != nil }
   }?.join()
   return result.withLock { $0 }
