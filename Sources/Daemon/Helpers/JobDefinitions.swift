@@ -142,8 +142,6 @@ struct JobDefinitions {
   }
 
   private static func index<Value>(_ values: [Value], by digest: (Value) -> String) -> [String: Value] {
-    var table: [String: Value] = [:]
-    for value in values { table[digest(value)] = value }
-    return table
+    Dictionary(values.map { (digest($0), $0) }, uniquingKeysWith: { _, last in last })
   }
 }

@@ -13,16 +13,13 @@ import NetworkTypes
 public final class NetworkLock: @unchecked Sendable {
   private let socket: SocketDescriptor
 
-  /// `lo` has this index in every namespace.
-  private static let loopback = 1
-
   /// Takes the lock; nil if another vipd has the lock, or tries to take it at the same moment.
   ///
   /// - Throws: If CAP_NET_RAW is missing.
   public init?() throws(HostNetworkFailure) {
     socket = try SocketDescriptor(AF_PACKET, SOCK_DGRAM, 0, for: .openPacketSocket, subject: "lo")
     try socket.attach(.dropAll)
-    let status = withPacketAddress(EnvelopeTransport.etherType, Self.loopback) { [socket] address, length in
+    let status = withPacketAddress(EnvelopeTransport.etherType, RouteRequest.loopback) { [socket] address, length in
       bind(socket.number, address, length)
     }
     try socket.check(status, .openPacketSocket)
@@ -33,7 +30,8 @@ public final class NetworkLock: @unchecked Sendable {
   /// The number of lock sockets in this namespace. The kernel's columns are sk, RefCnt, Type, Proto, Iface, and more.
   /// net/packet/af_packet.c
   private static var lockSocketCount: Int {
-    let lockColumns = ["\(SOCK_DGRAM.rawValue)", String(EnvelopeTransport.etherType, radix: 16), "\(loopback)"]
+    let etherType = String(EnvelopeTransport.etherType, radix: 16)
+    let lockColumns = ["\(SOCK_DGRAM.rawValue)", etherType, "\(RouteRequest.loopback)"]
     let lines = (SmallFile.text("/proc/self/net/packet") ?? "").split(separator: "\n")
     return lines.count { line in
       let typeProtocolAndInterface = line.split(separator: " ").dropFirst(2).prefix(3)

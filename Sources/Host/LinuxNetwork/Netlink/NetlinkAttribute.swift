@@ -34,8 +34,13 @@ struct NetlinkAttribute {
     number(type).map(Number.init(bigEndian:))
   }
 
-  var text: String {
-    let bytes = UnsafeRawBufferPointer(start: nla_data(pointer), count: Int(nla_len(pointer)))
-    return String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self)
+  /// The value at an offset in the attribute's data. Nil if the data ends too early.
+  func value<Value: BitwiseCopyable>(_ type: Value.Type, at offset: Int = 0) -> Value? {
+    guard Int(nla_len(pointer)) >= offset + MemoryLayout<Value>.size else { return nil }
+    return nla_data(pointer).loadUnaligned(fromByteOffset: offset, as: type)
   }
+
+  var bytes: [UInt8] { Array(UnsafeRawBufferPointer(start: nla_data(pointer), count: Int(nla_len(pointer)))) }
+
+  var text: String { String(decoding: bytes.prefix { $0 != 0 }, as: UTF8.self) }
 }

@@ -22,18 +22,14 @@ extension NetworkInterface {
   /// Parses RTM_NEWLINK or RTM_DELLINK. Nil for a bridge's messages about its ports, which do not describe a change of
   /// the link.
   init?(_ message: NetlinkSocket.Message) {
-    let headerSize = CInt(MemoryLayout<ifinfomsg>.size)
-    guard nlmsg_valid_hdr(message, headerSize) != 0, let data = nlmsg_data(message) else { return nil }
-    let header = data.loadUnaligned(as: ifinfomsg.self)
-    guard CInt(header.ifi_family) == AF_UNSPEC else { return nil }
-    guard let name = nlmsg_find_attr(message, headerSize, CInt(IFLA_IFNAME)), let text = nla_get_string(name)
-    else { return nil }
-    let hardware = nlmsg_find_attr(message, headerSize, CInt(IFLA_ADDRESS)).flatMap { MACAddress(bytes: bytes(of: $0)) }
+    func attribute(_ type: Int) -> NetlinkAttribute? { NetlinkAttribute(type, in: message, after: ifinfomsg.self) }
+    guard let header = familyHeader(of: message, as: ifinfomsg.self) else { return nil }
+    guard CInt(header.ifi_family) == AF_UNSPEC, let name = attribute(IFLA_IFNAME)?.text else { return nil }
+    let hardware = attribute(IFLA_ADDRESS).flatMap { MACAddress(bytes: $0.bytes) }
     let needed = UInt32(IFF_UP) | UInt32(IFF_RUNNING) | Self.lowerUp
     self.init(
-      index: Int(header.ifi_index), name: String(cString: text), hardwareAddress: hardware,
-      isUp: header.ifi_flags & needed == needed)
-    let info = NetlinkAttribute(IFLA_LINKINFO, in: message, after: ifinfomsg.self)
+      index: Int(header.ifi_index), name: name, hardwareAddress: hardware, isUp: header.ifi_flags & needed == needed)
+    let info = attribute(IFLA_LINKINFO)
     isInVRF = info?[IFLA_INFO_SLAVE_KIND]?.text == "vrf"
     isPlaceholder = ["dummy", "vrf"].contains(info?[IFLA_INFO_KIND]?.text)
   }
@@ -49,16 +45,12 @@ struct ReceivedPackets {
 
   /// Parses RTM_NEWLINK.
   init?(_ message: NetlinkSocket.Message) {
-    let headerSize = CInt(MemoryLayout<ifinfomsg>.size)
-    guard nlmsg_valid_hdr(message, headerSize) != 0, let data = nlmsg_data(message),
-      let statistics = nlmsg_find_attr(message, headerSize, CInt(IFLA_STATS64)),
-      nla_len(statistics) >= Self.multicastOffset + MemoryLayout<UInt64>.size,
-      let counters = nla_data(statistics)
+    guard let header = familyHeader(of: message, as: ifinfomsg.self),
+      let counters = NetlinkAttribute(IFLA_STATS64, in: message, after: ifinfomsg.self),
+      let all = counters.value(UInt64.self), let multicast = counters.value(UInt64.self, at: Self.multicastOffset)
     else { return nil }
-    interfaceIndex = Int(data.loadUnaligned(as: ifinfomsg.self).ifi_index)
-    let all = counters.loadUnaligned(as: UInt64.self)
+    interfaceIndex = Int(header.ifi_index)
     // Some drivers do not count multicast.
-    let multicast = counters.loadUnaligned(fromByteOffset: Self.multicastOffset, as: UInt64.self)
     count = all &- multicast
   }
 }
@@ -70,35 +62,30 @@ struct UnresolvedNeighbor {
 
   /// Parses RTM_NEWNEIGH. Nil for other entries.
   init?(_ message: NetlinkSocket.Message) {
-    let headerSize = CInt(MemoryLayout<ndmsg>.size)
-    guard nlmsg_valid_hdr(message, headerSize) != 0, let header = nlmsg_data(message)?.loadUnaligned(as: ndmsg.self),
-      CInt(header.ndm_state) == NUD_INCOMPLETE, let destination = nlmsg_find_attr(message, headerSize, CInt(NDA_DST))
+    guard let header = familyHeader(of: message, as: ndmsg.self), CInt(header.ndm_state) == NUD_INCOMPLETE,
+      let destination = NetlinkAttribute(NDA_DST, in: message, after: ndmsg.self)
     else { return nil }
     self.header = header
-    address = bytes(of: destination)
+    address = destination.bytes
   }
 }
 
 extension ReportedAddress {
   /// Parses RTM_NEWADDR or RTM_DELADDR.
   init?(_ message: NetlinkSocket.Message) {
-    let headerSize = CInt(MemoryLayout<ifaddrmsg>.size)
-    guard nlmsg_valid_hdr(message, headerSize) != 0, let data = nlmsg_data(message) else { return nil }
-    let header = data.loadUnaligned(as: ifaddrmsg.self)
-    func attribute(_ type: Int) -> UnsafeMutablePointer<nlattr>? { nlmsg_find_attr(message, headerSize, CInt(type)) }
+    guard let header = familyHeader(of: message, as: ifaddrmsg.self) else { return nil }
+    func attribute(_ type: Int) -> NetlinkAttribute? { NetlinkAttribute(type, in: message, after: ifaddrmsg.self) }
     // On a point-to-point link, IFA_ADDRESS is the other end's address. The interface's own is in IFA_LOCAL, if the
     // message has that.
     guard [AF_INET, AF_INET6].contains(CInt(header.ifa_family)),
       let value = attribute(IFA_LOCAL) ?? attribute(IFA_ADDRESS),
-      let address = IPAddress(bytes: bytes(of: value)),
+      let address = IPAddress(bytes: value.bytes),
       let withPrefix = InterfaceAddress(address: address, prefixLength: Int(header.ifa_prefixlen))
     else { return nil }
-    let flags = attribute(IFA_FLAGS).map { nla_get_u32($0) } ?? UInt32(header.ifa_flags)
-    let metric = attribute(IFA_RT_PRIORITY).map { nla_get_u32($0) }
-    var isLeased = false
-    if let lifetimes = attribute(IFA_CACHEINFO) {
-      isLeased = nla_data(lifetimes).loadUnaligned(as: ifa_cacheinfo.self).ifa_valid != RouteRequest.endlessLifetime
-    }
+    let flags = attribute(IFA_FLAGS)?.number(UInt32.self) ?? UInt32(header.ifa_flags)
+    let metric = attribute(IFA_RT_PRIORITY)?.number(UInt32.self)
+    let lifetime = attribute(IFA_CACHEINFO)?.value(ifa_cacheinfo.self)?.ifa_valid ?? RouteRequest.endlessLifetime
+    let isLeased = lifetime != RouteRequest.endlessLifetime
     self.init(withPrefix, interfaceIndex: Int(header.ifa_index), flags: flags, metric: metric, isLeased: isLeased)
   }
 
@@ -126,6 +113,8 @@ extension ReportedAddress {
   }
 }
 
-private func bytes(of attribute: UnsafeMutablePointer<nlattr>) -> [UInt8] {
-  Array(UnsafeRawBufferPointer(start: nla_data(attribute), count: Int(nla_len(attribute))))
+/// The structure between the netlink header and the attributes; nil if the message is too short.
+private func familyHeader<Header: BitwiseCopyable>(of message: NetlinkSocket.Message, as type: Header.Type) -> Header? {
+  guard nlmsg_valid_hdr(message, CInt(MemoryLayout<Header>.size)) != 0 else { return nil }
+  return nlmsg_data(message)?.loadUnaligned(as: type)
 }

@@ -110,7 +110,7 @@ enum RouteRequest {
 }
 
 extension RouteRequest {
-  /// The loopback interface's index, in every network namespace.
+  /// The loopback interface's index, in every network namespace. LOOPBACK_IFINDEX in include/net/flow.h
   static let loopback = 1
 
   /// The message that `build` makes for an address.

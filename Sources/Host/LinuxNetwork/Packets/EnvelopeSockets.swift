@@ -218,7 +218,7 @@ extension FilterProgram {
     // No member sends through lo. A local user's datagram would be reported with another interface than this program
     // sees.
     loadInterface()
-    append(.drop, ifOneOf: [Self.loopbackIndex])
+    append(.drop, ifOneOf: [UInt32(RouteRequest.loopback)])
 
     append(BPF_LD | BPF_W | BPF_ABS, UInt32(start + EnvelopeOffset.keyID))
     let jumpsForKnownKeyIDs = filter.keyIDs.map { keyID in
@@ -242,9 +242,6 @@ extension FilterProgram {
     }
     append(.pass)
   }
-
-  /// LOOPBACK_IFINDEX in the kernel's include/net/flow.h
-  private static let loopbackIndex: UInt32 = 1
 
   /// Loads an interface's index into the accumulator: `known`, or if that is nil, the one on which the packet arrived.
   private mutating func loadInterface(known: Int? = nil) {

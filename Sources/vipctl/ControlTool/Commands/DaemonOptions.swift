@@ -54,7 +54,7 @@ struct DaemonCommandOptions: ParsableArguments {
 
 /// The options that say where vipd listens.
 struct DaemonAddress: ParsableArguments {
-  static let standardSocket = "/run/vipd/vipd.sock"
+  private static let standardSocket = ClusterConfiguration.Control.standardSocket
 
   static var controlHelp: ArgumentHelp {
     ArgumentHelp(
