@@ -9,14 +9,13 @@ import Watches
 struct UnitProbe: Probe {
   private let name: String
   private let groups: ControlGroups
-  private let files: UnitFiles
+  private let files = UnitFiles()
   /// The control group that was found last.
   private var group: String?
   private(set) var changes: ChangeWatch?
 
-  init(name: String, groups: ControlGroups = ControlGroups(), files: UnitFiles = UnitFiles()) {
+  init(name: String, groups: ControlGroups = ControlGroups()) {
     self.name = name
-    self.files = files
     self.groups = groups
   }
 
