@@ -105,9 +105,7 @@ struct InitCommand: AsyncParsableCommand {
   }
 
   private func writeFiles(_ file: StarterFile) throws {
-    // The package has this directory, but vipd may have been installed in another way.
-    // vipd must be able to enter it, whatever the umask is.
-    if mkdir(directory, 0o755) == 0 { chmod(directory, 0o755) }
+    NewFile.makeDirectory(directory)
     guard try create(.clusterFile(file.text), at: filePath) else {
       throw CommandFailure("\(filePath): already exists, left unchanged (edit it, or choose another --directory)")
     }

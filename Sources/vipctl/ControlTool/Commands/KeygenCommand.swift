@@ -21,8 +21,7 @@ struct KeygenCommand: ParsableCommand {
   func run() throws {
     let key = NewFile.clusterKey()
     guard output != "-" else { return Terminal.write(key.text) }
-    // The package has this directory, but vipd may have been installed in another way.
-    if output == KeyLocation.standardPath { mkdir("/etc/vipd", 0o755) }
+    if output == KeyLocation.standardPath { NewFile.makeDirectory("/etc/vipd") }
     do {
       try key.write(to: output)
     } catch let error as Errno {

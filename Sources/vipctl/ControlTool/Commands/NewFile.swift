@@ -28,6 +28,11 @@ struct NewFile {
     return NewFile(text: ClusterKey(using: &random).hexadecimal + "\n", permissions: .ownerReadWrite, owner: owner)
   }
 
+  /// Creates vipd's directory if it is missing, as without the package. vipd can enter it, whatever the umask is.
+  static func makeDirectory(_ path: String) {
+    if mkdir(path, 0o755) == 0 { chmod(path, 0o755) }
+  }
+
   /// - Throws: `Errno`, which is `fileExists` if there is such a file.
   func write(to path: String) throws {
     // At a limit on the size of files, this signal would end vipctl before it removes the incomplete file.
