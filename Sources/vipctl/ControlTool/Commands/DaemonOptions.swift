@@ -54,7 +54,7 @@ struct DaemonCommandOptions: ParsableArguments {
 
 /// The options that say where vipd listens.
 struct DaemonAddress: ParsableArguments {
-  private static let standardSocket = ClusterConfiguration.Control.standardSocket
+  private static let standardSocket: String = ClusterConfiguration.Control.standardSocket
 
   static var controlHelp: ArgumentHelp {
     ArgumentHelp(

@@ -4,6 +4,7 @@
 import Convert
 import HostTools
 import NetworkTypes
+import TextOutput
 
 extension KeepalivedProcess {
   /// The limit on the number of included files that are read, because files may include each other.
@@ -15,7 +16,7 @@ extension KeepalivedProcess {
     let hostName = (SmallFile.text("/proc/sys/kernel/hostname") ?? "").prefix { $0 != "." && $0 != "\n" }
     var remaining = Self.maxIncludes
     let parsed = KeepalivedFile(reading: main, configurationID: configurationID ?? String(hostName)) { pattern, file in
-      let directory = file.lastIndex(of: "/").map { String(file[...$0]) } ?? ""
+      let directory = file.directoryPrefix ?? ""
       let included = paths(matching: pattern.hasPrefix("/") ? pattern : directory + pattern).prefix(remaining)
       remaining -= included.count
       return included.compactMap(Self.source(at:))
