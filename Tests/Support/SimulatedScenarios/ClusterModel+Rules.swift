@@ -84,8 +84,8 @@ extension ClusterModel {
     case .immediate, .after:
       let awaitsFile =
         priority < 254 && holder.configuration(of: vrid).map { hasAnotherFile(node, than: $0, vrid) } ?? false
-      return !isDamped(node, vrid) && !awaitsFile
-        || isWorseOff(holder, theirs, than: node, priority, vrid)
+      let failsBack = !isDamped(node, vrid) && !awaitsFile && !node.unrepaired.contains(vrid)
+      return failsBack || isWorseOff(holder, theirs, than: node, priority, vrid)
     case .never: return isWorseOff(holder, theirs, than: node, priority, vrid)
     }
   }

@@ -53,6 +53,8 @@ public struct NodeModel: Sendable {
   public var preparing: Set<VRID> = []
   /// The virtual routers that are in the transfer step of a handover, during which the node's priority does not rise.
   var transferring: Set<VRID> = []
+  /// See ``TraceEvent/Notice/unrepaired(_:)``.
+  var unrepaired: Set<VRID> = []
   /// See ``TraceEvent/Notice/ownTrouble(_:)``.
   public var hasOwnTrouble = false
   public var hasFirewall = false
@@ -106,6 +108,7 @@ extension NodeModel {
       knowsLink = hasLink
       trackers = [:]
       dampedUntil = [:]
+      unrepaired = []
       drain = nil
       hasOwnTrouble = false
     case .stopped:
@@ -120,6 +123,7 @@ extension NodeModel {
     case .drained(let isForced): drain = isForced
     case .pinned(let vrids): pinned = vrids
     case .damped(let ends): dampedUntil = ends
+    case .unrepaired(let vrids): unrepaired = vrids
     case .demoted: break  // `ownTrouble` follows.
     case .ownTrouble(let isThere): hasOwnTrouble = isThere
     }

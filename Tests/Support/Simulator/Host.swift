@@ -29,6 +29,7 @@ public struct Host: Sendable {
   /// What vipd last said about itself.
   var dampedUntil: [VRID: Instant] = [:]
   var handovers: [VRID: Handover.Step] = [:]
+  var unrepaired: Set<VRID> = []
   var hasOwnTrouble = false
   /// Whether a firewall on the host drops all IP packets, and whether vipd was told of that.
   var hasFirewall = false
@@ -157,6 +158,7 @@ public struct Host: Sendable {
     vipd = nil
     (reconciler, wanted, announcements, isReconcilerHanging) = (Reconciler(), nil, [], false)
     monitoring = Monitoring()
+    unrepaired = []
     hasOwnTrouble = false
     isStopping = false
     isUDPRefused = false

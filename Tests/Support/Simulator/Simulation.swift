@@ -420,10 +420,12 @@ extension Simulation {
     guard let routers = hosts[node].vipd?.routers else { return }
     let name = hosts[node].name
     var dampedUntil: [VRID: Instant] = [:]
+    var unrepaired: Set<VRID> = []
     var hasOwnTrouble = false
     for index in routers.indices {
       let vrid = routers[index].vrid
       dampedUntil[vrid] = routers[index].participation.dampingEnd
+      if routers[index].participation.isRepairUnproven { unrepaired.insert(vrid) }
       if routers[index].hasOwnTrouble { hasOwnTrouble = true }
       let isDemoted = routers[index].participation.demotion != nil
       if hosts[node].vipd?.conditions.isStarted == true, isDemoted != hosts[node].demotions.contains(vrid) {
@@ -438,6 +440,9 @@ extension Simulation {
     }
     if exchange(&hosts[node].dampedUntil, with: dampedUntil) != dampedUntil {
       trace.append(.noticed(name, .damped(dampedUntil)))
+    }
+    if exchange(&hosts[node].unrepaired, with: unrepaired) != unrepaired {
+      trace.append(.noticed(name, .unrepaired(unrepaired)))
     }
     if exchange(&hosts[node].hasOwnTrouble, with: hasOwnTrouble) != hasOwnTrouble {
       trace.append(.noticed(name, .ownTrouble(hasOwnTrouble)))
