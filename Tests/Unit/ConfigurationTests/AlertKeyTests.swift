@@ -53,6 +53,7 @@ struct AlertKeyTests {
     "A logged error does not repeat a mistyped password or signing key",
     arguments: [
       "virtual_routers: [{password: {s3cret}}]", "virtual_routers: [{password: {credential: a/s3cret}}]",
+      "virtual_routers: [{password:s3cret}]", "virtual_routers: [{password s3cret}]",
       "signing: s3cret", "signing: {s3cret}", "signing: {keys: {1: {file: s3cret}}}", "signing: {active: s3cret}",
     ])
   func mistypedSecret(text: String) {

@@ -62,7 +62,9 @@ struct SecretSections {
 
   /// - Parameter end: where the next key or element after `node` begins.
   private mutating func collect(_ node: YAMLNode, upTo end: SourcePosition, isSecret isInSection: Bool) {
-    let isSecret = isInSection || Self.sectionKeys.contains(node.key)
+    // Without the colon or the space, as in `{password:s3cret}`, the value becomes a part of the key.
+    let firstWord = node.key.prefix { $0 != ":" && $0 != " " }
+    let isSecret = isInSection || Self.sectionKeys.contains(String(firstWord))
     if isSecret, !isInSection { ranges.append(node.keyPosition..<max(end, node.keyPosition)) }
     if isSecret {
       texts[node.keyPosition, default: []].append(node.key)
