@@ -32,9 +32,11 @@ final class KeyFile: Sendable {
     func checked(needsKey: Bool) -> Reading {
       guard keys == nil else { return self }
       let text = "there is no cluster key, so this node uses plain VRRP, and cannot see the other nodes' health"
+      let onHost =
+        "copy it from a node that has one, or else \(KeyLocation.advice); once the key is there, run `vipctl reload`"
       // Docker restarts a service that gets a new secret.
-      let reload = KeyLocation.isInImage ? "" : "; once the key is there, run `vipctl reload`"
-      return Reading(problem: needsKey ? Problem(.noKey, text, advice: KeyLocation.advice + reload) : nil)
+      let advice = KeyLocation.isInImage ? KeyLocation.advice : onHost
+      return Reading(problem: needsKey ? Problem(.noKey, text, advice: advice) : nil)
     }
   }
 

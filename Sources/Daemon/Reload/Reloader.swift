@@ -98,7 +98,7 @@ final class Reloader {
       let loaded = try await source.load()
       let plan = try await trial(of: loaded, request)
       guard plan.verdict != .refused else {
-        let cure = "correct the file before vipd restarts, or apply it anyway with `vipctl reload --force`"
+        let cure = "correct that before vipd restarts, and reload again (`vipctl reload --force` applies it anyway)"
         let causes = plan.refusals.joined(separator: "; ")
         throw ControlFailure("\(source.path) is not applied: \(causes); \(cure)", plan: plan)
       }
