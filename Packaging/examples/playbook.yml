@@ -58,9 +58,12 @@
           register: reload
           changed_when: reload.rc == 0 and (reload.stdout | from_json).verdict != "unchanged"
 
+        # With a new or removed address, the cluster cannot become ready until all nodes have the file.
         - name: Wait until the next node may be changed
           ansible.builtin.command: vipctl wait --timeout {{ settling_time }}
-          when: before.rc == 0
+          vars:
+            address_changes: "{{ (reload.stdout | from_json).changes | select('match', '(added|removed) [0-9a-f:.]+/') | list }}"
+          when: before.rc == 0 and address_changes | length == 0
           changed_when: false
 
       # Without the rollback, the next play would find no change on this node, and break the next one.

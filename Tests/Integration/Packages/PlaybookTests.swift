@@ -37,8 +37,9 @@ struct PlaybookTests {
       }
       let before = try transitions()
 
+      // The standby is first, so no node holds the new address until the play ends.
       let changed = Self.file(addresses: "10.0.10.39/24, 10.0.10.40/24")
-      let second = try control.play(changed)
+      let second = try control.play(changed, inventory: "n2,n1")
       // The file and the reload, on each host.
       #expect(second.status.isSuccess && second.output.ranges(of: "changed=2 ").count == 2, "\(second.output)")
       #expect(testbed.holders(of: "10.0.10.40").map(\.name) == ["n1"])
@@ -100,7 +101,7 @@ private struct ControlMachine {
       "openssl rand -hex 32 >/run/play/key")
   }
 
-  func play(_ file: String) throws -> CommandResult {
+  func play(_ file: String, inventory: String = "n1,n2") throws -> CommandResult {
     try node.write(file, toRun: "play/vipd.yaml")
     let directory = "\(node.runDirectory)/play"
     let settings = [
@@ -109,7 +110,7 @@ private struct ControlMachine {
       "ANSIBLE_GATHER_SUBSET": "min", "ANSIBLE_REMOTE_TMP": "/tmp/ansible",
     ]
     let arguments = [
-      "--inventory", "n1,n2", "--extra-vars", "package=\(try Packages.find(".deb")) settling_time=30s",
+      "--inventory", inventory, "--extra-vars", "package=\(try Packages.find(".deb")) settling_time=30s",
       "\(directory)/playbook.yml",
     ]
     // Outside of the node's other namespaces, from which the hosts' processes cannot be seen.
