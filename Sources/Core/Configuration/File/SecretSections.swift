@@ -14,9 +14,10 @@ struct SecretSections {
     let program = ClusterConfiguration.Program.keys
     let request = Request.keys
     let secret = Request.Secret.keys
+    let signing = SigningEntry.keys
     let names = [
       sectionKeys, program.keys.map(\.name), request.keys.map(\.name), secret.keys.map(\.name),
-      SigningEntry.keys.keys.map(\.name),
+      signing.keys.map(\.name),
     ]
     let values = [
       "active", "backup", "fault", "stop", "true", "false", "root: true", "version: 2", "enforce", "permissive",
