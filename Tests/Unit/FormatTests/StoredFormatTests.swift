@@ -14,16 +14,16 @@ import VRRP
 
 @testable import Daemon
 
-/// The files that vipd stores: those of the last release open whole, and it can read what this version writes.
+/// The files that vipd stores: those of the releases open whole, and these can read what this version writes.
 @Suite("Stored formats", .usesRealTime)
 struct StoredFormatTests {
   private func read(_ text: String) -> (state: SavedState, losses: [String]) { SavedState.read(Array(text.utf8)[...]) }
 
   // MARK: state.json
 
-  @Test("A state file with a timed drain, a demotion, and the hooks' roles")
+  @Test("A state file of 0.11.6 with a timed drain, a demotion, and the hooks' roles")
   func state() throws {
-    let (state, losses) = read(try LastRelease.text("state.json"))
+    let (state, losses) = read(try Release.v0_11_6.text("state.json"))
     #expect(losses == [])
     #expect(state.boot == "ea7f07cb-1a26-4907-b418-bc6c6cdf97a0")
     let drain = try #require(state.drain)
@@ -42,6 +42,44 @@ struct StoredFormatTests {
     #expect(members.demotions == [VRID(rawValue: 39)!: Demotion(cause: cause)])
   }
 
+  @Test("A state file of 0.12.0 with a timed drain")
+  func drain() throws {
+    let state = read(try Release.v0_12_0.text("state.json")).state
+    #expect(state.boot == "602ddfdd-d884-4e39-a466-8f4cfba496f0")
+    let drain = try #require(state.drain)
+    #expect(drain.isForced && drain.length == .seconds(3600) && drain.until == 1_799_219_049.0343292)
+    #expect(drain.end?.sinceBoot.components.seconds == 4247)
+    #expect(
+      state.meshServices == [MeshService(name: "web_proxy", ports: [80, 443], hasHostPorts: false, isRunning: true)])
+    #expect(state.reachedTargets == ["1abe496f5355c288", "47b09d7ce5c9fea8"])
+    let members = try #require(state.members)
+    #expect(members.vipds.map(\.description).sorted() == ["10.0.10.32", "10.0.10.33"])
+    #expect(members.others.isEmpty && members.isComplete)
+  }
+
+  @Test("A state file of 0.12.0 with the hooks' roles")
+  func hookRoles() throws {
+    let state = read(try Release.v0_12_0.text("state-restart.json")).state
+    #expect(state.hookRoles?.roles == ["main": .active, "second": .backup])
+    #expect(state.hookRoles?.time.sinceBoot.components.seconds == 766)
+  }
+
+  @Test(
+    "The state files of 0.12.0 with a demotion of each new kind",
+    arguments: [
+      (
+        "state", Demotion.Kind.unreachableHolder,
+        "10.0.10.40 was unreachable: port 8080 of 10.0.10.40 times out from n2 and n3"
+      ),
+      ("state-closed", Demotion.Kind.closedStandby, "no other node can connect to port 8080 there"),
+      ("state-expired", Demotion.Kind.expired, "10.0.10.40 was unreachable: port 8080 of 10.0.10.40 times out from n2"),
+    ])
+  func storedDemotion(name: String, kind: Demotion.Kind, cause: String) throws {
+    let state = read(try Release.v0_12_0.text("\(name).json")).state
+    let vrid = try #require(VRID(rawValue: 39))
+    #expect(state.members?.demotions == [vrid: Demotion(kind, cause: cause)])
+  }
+
   @Test(
     "Each kind of demotion keeps its name in the state file",
     arguments: [
@@ -52,18 +90,30 @@ struct StoredFormatTests {
     try expect(Demotion(kind, cause: "closed"), isWrittenAs: #"{"cause":"closed","kind":"\#(name)"}"#)
   }
 
-  @Test("A state file with a pin")
-  func pin() throws {
-    #expect(read(try LastRelease.text("state-pinned.json")).state.members?.pinned?.map(\.rawValue) == [41])
+  @Test("The default routes that the host has had keep their keys in the state file")
+  func uplinks() throws {
+    let text =
+      #"{"members":{"isComplete":false,"others":[],"uplinks":[{"family":"ipv6","interface":"eth0"}],"vipds":[]}}"#
+    let (state, losses) = read(text)
+    #expect(losses == [] && state.members?.uplinks?.map(\.interface) == ["eth0"])
+    try expect(state, isWrittenAs: text)
   }
 
-  @Test("The state is written with the same keys and values, and a version", arguments: ["state", "state-pinned"])
-  func writtenState(name: String) throws {
-    let text = try LastRelease.text("\(name).json")
-    let state = read(text).state
-    try expect(state, isWrittenAs: text)
-    try expect(state, isWrittenAs: #"{"version":1}"#)
-    #expect(read(try JSON.line(state)).state == state)
+  @Test("A state file with a pin", arguments: Release.all)
+  func pin(release: Release) throws {
+    #expect(read(try release.text("state-pinned.json")).state.members?.pinned?.map(\.rawValue) == [41])
+  }
+
+  @Test("The state is written with the same keys and values, and a version", arguments: Release.all)
+  func writtenState(release: Release) throws {
+    for name in try release.names(prefix: "state", suffix: ".json") {
+      let text = try release.text("\(name).json")
+      let (state, losses) = read(text)
+      #expect(losses == [], "\(name)")
+      try expect(state, isWrittenAs: text)
+      try expect(state, isWrittenAs: #"{"version":1}"#)
+      #expect(read(try JSON.line(state)).state == state)
+    }
   }
 
   @Test("Unknown keys in the state file lose nothing")
@@ -104,9 +154,9 @@ struct StoredFormatTests {
     return (history.log.entries, errors.withLock { $0 })
   }
 
-  @Test("A history with every kind of line")
+  @Test("A history of 0.11.6 with every kind of line")
   func history() throws {
-    let (entries, errors) = try openHistory(LastRelease.text("history.jsonl"))
+    let (entries, errors) = try openHistory(Release.v0_11_6.text("history.jsonl"))
     #expect(entries.count == 64 && errors == [])
     let kinds: [String: HistoryEntry.Kind] = [
       "no other node held it": .move(from: nil, to: "n1"),
@@ -129,9 +179,31 @@ struct StoredFormatTests {
     #expect(transitions.contains(joined))
   }
 
-  @Test("Each line is written with the same keys and values, and a version")
-  func writtenHistory() throws {
-    for text in try LastRelease.lines("history.jsonl") {
+  @Test("A history of 0.12.0 with standby changes, and the addresses of outages")
+  func historyWithStandbyChanges() throws {
+    let (entries, errors) = try openHistory(Release.v0_12_0.text("history.jsonl"))
+    #expect(entries.count == 47 && errors == [])
+    #expect(entries.compactMap(\.hasStandby) == [false, true, false, true, false, false])
+    let kinds: [String: HistoryEntry.Kind] = [
+      "no other node held it": .move(from: nil, to: "n1"),
+      "an admin drained n1": .move(from: "n1", to: "n2"),
+      "n2 is next, and ready": .standby(isReady: true, holder: "n1", virtualRouters: ["main"]),
+      "n1 is next, but not ready: its port is closed": .standby(isReady: false, holder: "n2", virtualRouters: ["main"]),
+      "port 8080 of 10.0.10.40 times out": .outage(.seconds(6), observers: ["n3"]),
+    ]
+    for (cause, kind) in kinds { #expect(entries.first { $0.cause == cause }?.kind == kind) }
+    let outage = try #require(entries.first { $0.outage != nil })
+    #expect(outage.addresses.map(\.description) == ["10.0.10.39", "10.0.10.40"])
+
+    let joined = ControlEvent(
+      time: "2027-01-06T06:02:03.011Z", kind: .transition, message: "main: initialize → backup: joined the election",
+      virtualRouter: "main", family: .ipv4, from: .initialize, to: .backup)
+    #expect(entries.compactMap(\.transition).contains(joined))
+  }
+
+  @Test("Each line is written with the same keys and values, and a version", arguments: Release.all)
+  func writtenHistory(release: Release) throws {
+    for text in try release.lines("history.jsonl") {
       let line = try JSON.decode(HistoryLine.self, from: text.utf8)
       try expect(line, isWrittenAs: text)
       try expect(line, isWrittenAs: #"{"version":1}"#)
@@ -158,15 +230,15 @@ struct StoredFormatTests {
       #"{"cause":"why","from":null,"time":"2027-01-05T04:54:11.237Z","to":"n1","version":2,"virtual_router":"main"}"#,
     ])
   func damagedHistory(line: String) throws {
-    let good = try LastRelease.lines("history.jsonl")
+    let good = try Release.v0_11_6.lines("history.jsonl")
     let (entries, errors) = try openHistory("\(good[0])\n\n\(line)\n\(good[1])\n\(line)\n")
     #expect(entries.count == 2)
     #expect(errors == ["history.jsonl: cannot read line 3 and 1 more, so the history is incomplete"])
   }
 
-  @Test("A line that a power failure has cut off is skipped in silence, wherever the cut is")
-  func cutHistory() throws {
-    let good = try LastRelease.lines("history.jsonl")
+  @Test("A line that a power failure has cut off is skipped in silence, wherever the cut is", arguments: Release.all)
+  func cutHistory(release: Release) throws {
+    let good = try release.lines("history.jsonl")
     let pieces = (1..<good[2].count).flatMap { [String(good[2].prefix($0)), String(good[2].suffix($0))] }
     let remains = pieces + ["\0\0\0", "{\0\0}"]
     let (entries, errors) = try openHistory("\(good[0])\n\(remains.joined(separator: "\n"))\n\(good[1])\n{")
@@ -175,24 +247,38 @@ struct StoredFormatTests {
 
   // MARK: Keys and cluster files
 
-  @Test("The cluster key")
-  func clusterKey() throws {
-    let keys = try KeyFile(paths: ["\(LastRelease.directory)/key"], startsAsRoot: false).read().keys
-    #expect(keys?.sealing.fingerprint == "3a15df9d" && keys?.alsoAccepted == [])
-  }
-
-  @Test("A signing key")
-  func signingKey() throws {
-    let text = try Secret.signingKey(in: Array(LastRelease.text("signing-key").utf8))
-    let digits = Signing.Key(id: 1, text: text)?.bytes.map(\.hexadecimal).joined()
-    #expect(digits == "4bd2562d9a062209649b097375d364b88ebab8660728f9b6274c604e2f75beb3")
+  @Test("The cluster key", arguments: [(Release.v0_11_6, "3a15df9d"), (Release.v0_12_0, "07df077c")])
+  func clusterKey(release: Release, fingerprint: String) throws {
+    let keys = try KeyFile(paths: ["\(release.directory)/key"], startsAsRoot: false).read().keys
+    #expect(keys?.sealing.fingerprint == fingerprint && keys?.alsoAccepted == [])
   }
 
   @Test(
-    "A cluster file means what `vipctl check --json` said about it",
-    arguments: ["dns-pair", "every-job", "kubernetes", "nginx-pair", "swarm", "two-addresses", "two-interfaces"])
-  func clusterFile(name: String) throws {
-    let present = try JSONTree(CheckReport(LastRelease.cluster(name)).json())["cluster"]
-    #expect(try JSONTree(LastRelease.text("cluster-files/\(name).json")).losses(in: present) == [])
+    "A signing key",
+    arguments: [
+      (Release.v0_11_6, "4bd2562d9a062209649b097375d364b88ebab8660728f9b6274c604e2f75beb3"),
+      (Release.v0_12_0, "9816ea9ad767dd30fc30136c6592f1eb9c3f7f1bc9d52e32175fdfb9e5a6db3e"),
+    ])
+  func signingKey(release: Release, expected: String) throws {
+    let text = try Secret.signingKey(in: Array(release.text("signing-key").utf8))
+    let digits = Signing.Key(id: 1, text: text)?.bytes.map(\.hexadecimal).joined()
+    #expect(digits == expected)
+  }
+
+  @Test("A cluster file means what `vipctl check --json` said about it", arguments: Release.all)
+  func clusterFiles(release: Release) throws {
+    for name in try release.names(in: "cluster-files", suffix: ".yaml") {
+      let present = try JSONTree(CheckReport(release.cluster(name)).json())["cluster"]
+      #expect(try JSONTree(release.text("cluster-files/\(name).json")).losses(in: present) == [], "\(name)")
+    }
+  }
+
+  @Test("Aliases and merge keys also carry what `vipctl check --json` does not show")
+  func aliases() throws {
+    let merged = try Release.v0_12_0.cluster("merge-keys").get()
+    let rises = Dictionary(uniqueKeysWithValues: merged.trackers.map { ($0.name.rawValue, $0.rise) })
+    #expect(rises == ["site": 2, "admin": 1, "api": 2])
+    let generated = try Release.v0_12_0.cluster("ansible").get()
+    #expect(generated.virtualRouters.compactMap(generated.verification(of:)).count == 2)
   }
 }

@@ -4,20 +4,35 @@ import Repository
 import Testing
 import TextOutput
 
-/// What version 0.11.6 wrote and sent, while its nodes ran `cluster-files/every-job.yaml` through a series of faults.
+/// What a release wrote and sent, while its nodes ran `cluster-files/every-job.yaml` through a series of faults.
 ///
 /// These files are never edited. If a test fails with one, the change has broken a format.
-enum LastRelease {
-  static let directory = "\(Repository.root)/Tests/Unit/FormatTests/0.11.6"
+struct Release: Sendable, CustomTestStringConvertible {
+  // swift-format-ignore: AlwaysUseLowerCamelCase
+  static let v0_11_6 = Release(version: "0.11.6")
+  // swift-format-ignore: AlwaysUseLowerCamelCase
+  static let v0_12_0 = Release(version: "0.12.0")
+  static let all = [v0_11_6, v0_12_0]
 
-  static func text(_ name: String) throws -> String {
-    try String(contentsOfFile: "\(directory)/\(name)", encoding: .utf8)
+  let version: String
+
+  var testDescription: String { version }
+  var directory: String { "\(Repository.root)/Tests/Unit/FormatTests/\(version)" }
+
+  func text(_ name: String) throws -> String { try String(contentsOfFile: "\(directory)/\(name)", encoding: .utf8) }
+
+  func lines(_ name: String) throws -> [String] { try text(name).split(separator: "\n").map(String.init) }
+
+  func cluster(_ name: String) throws -> ClusterFile.Outcome {
+    ClusterFile.parse(text: try text("cluster-files/\(name).yaml"), fileName: name)
   }
 
-  static func lines(_ name: String) throws -> [String] { try text(name).split(separator: "\n").map(String.init) }
-
-  static func cluster(_ name: String) throws -> ClusterFile.Outcome {
-    ClusterFile.parse(text: try text("cluster-files/\(name).yaml"), fileName: name)
+  /// The names of the files in `folder` that begin and end like this, without the ending. There is at least one.
+  func names(in folder: String = ".", prefix: String = "", suffix: String) throws -> [String] {
+    let files = try FileManager.default.contentsOfDirectory(atPath: "\(directory)/\(folder)")
+    let names = files.filter { $0.hasPrefix(prefix) && $0.hasSuffix(suffix) }.map { String($0.dropLast(suffix.count)) }
+    try #require(!names.isEmpty)
+    return names.sorted()
   }
 }
 
@@ -54,8 +69,8 @@ enum JSONTree: Decodable, Equatable {
     switch (self, other) {
     case (.object(let object), .object?):
       return object.flatMap { key, value in value.losses(in: other?[key], at: "\(path).\(key)") }
-    // This list is a set, which has no order.
-    case (.list(let list), .list(let others)?) where path == ".reachedTargets":
+    // These lists are sets, which have no order.
+    case (.list(let list), .list(let others)?) where [".reachedTargets", ".members.vipds"].contains(path):
       return list.count == others.count && list.allSatisfy(others.contains) ? [] : [path]
     case (.list(let list), .list(let others)?) where list.count == others.count:
       return zip(list, others).flatMap { $0.losses(in: $1, at: "\(path)[]") }
