@@ -34,6 +34,36 @@ extension BootedHostsTests {
     }
   }
 
+  /// Commands that an ordinary user's shell can run, and that common options of systemd's sandbox break.
+  private static let ordinaryCommands = [
+    "ip": "ip address | grep -q 127.0.0.1",
+    "nice": "test -z \"$(nice -n 10 true 2>&1)\"",
+    "chgrp": "chgrp $(id -g) $(mktemp)",
+    "jit": "python3 -c \"import mmap; mmap.mmap(-1, 4096, prot=7)\"",
+    "personality": "setarch --addr-no-randomize true",
+    "capability": "/opt/capable",
+    "home": "set -u; test $HOME = ~vipd-checks",
+  ]
+
+  @Test("A sandboxed script gets an ordinary user's answer, and a refused ping names the setting that allows it")
+  func ordinaryCommands() async throws {
+    var trackers = Self.ordinaryCommands
+    trackers["ping"] = "ping -c 1 127.0.0.1 >/dev/null 2>&1"
+    trackers["raw"] = "python3 -c \"import socket; socket.socket(socket.AF_INET, socket.SOCK_RAW, 112)\""
+    let setup = """
+      sysctl net.ipv4.ping_group_range='1 0'
+      cp /bin/true /opt/capable
+      setcap cap_net_bind_service=ep /opt/capable
+      """
+    let checks = trackers.mapValues { "script: '\($0)', shell: true, timeout: 20s" }
+    try await withHost(tracking: checks, after: setup) { host in
+      #expect(try host.passingTrackers() == Set(Self.ordinaryCommands.keys))
+      #expect(try host.status().trackers.filter { $0.detail.contains("ping_group_range") }.map(\.name) == ["ping"])
+      try host.must("sysctl", "net.ipv4.ping_group_range=0 65535")
+      try await host.waitForPassing(Set(Self.ordinaryCommands.keys).union(["ping"]))
+    }
+  }
+
   @Test("A `unit` check follows an alias, also that of a template")
   func unitAlias() async throws {
     let setup = #"""

@@ -44,7 +44,11 @@ private struct ScriptRow {
     }
   }
 
-  var getsHint: Bool { !passes && !script.contains(/root: true|user:/) }
+  /// Whether `root: true` could help. It repairs no missing or broken file.
+  var getsHint: Bool {
+    let isBroken = ["missing", "missing-in-shell", "plain", "bare", "crlf", "crlf-env"].contains(name)
+    return !passes && !isBroken && !script.contains(/root: true|user:/)
+  }
 }
 
 /// This test belongs to that suite, because only a few hosts can be booted at once.
@@ -107,7 +111,6 @@ extension BootedHostsTests {
     .init("docker", "[/usr/bin/docker, info]", .lacksPrivileges),
     .init("killall", "[/usr/bin/killall, '-0', systemd-journald]", .lacksPrivileges),
     .init("ss", "'ss -lxp | grep -q pid=1,', shell: true", .lacksPrivileges),
-    .init("ping", "[/usr/bin/ping, -c, '1', 127.0.0.1]", .lacksPrivileges),
     .init("credentials", "cat /root/.my.cnf, shell: true", .lacksPrivileges),
     .init("log", "[/opt/log]", .lacksPrivileges),
   ]
@@ -128,8 +131,6 @@ extension BootedHostsTests {
       try host.installKey()
       try await eventually("the engine listens") { try host.exists("/run/engine.sock") }
       try host.must("sh", "-ec", Self.scriptFiles)
-      // Even this does not make ping work in the sandbox.
-      try host.must("sysctl", "net.ipv4.ping_group_range=0 65535")
 
       var findings: [Problem] = []
       for rows in batches {

@@ -340,6 +340,10 @@ struct EngineTrackerTests {
       (200, #"{"State":{"Health":{"Status":"unhealthy"}}}"#, "web is not healthy here: Up (unhealthy)"),
       (200, #"{"State":{"Health":{"Status":"starting"}}}"#, "web is not healthy here: Up (health: starting)"),
       (200, #"{"State":{"Health":{"Status":"healthy"}}}"#, "web runs here: Up (healthy)"),
+      (200, #"{"State":{"Health":{"Status":"stopped"}}}"#, "web is not healthy here: Up (health: stopped)"),
+      (200, #"{"State":{"Health":{"Status":"reset"}}}"#, "web is not healthy here: Up (health: reset)"),
+      (200, #"{"Config":{"Healthcheck":{"Test":["CMD","x"]}}}"#, "web is not healthy here: Up (health: starting)"),
+      (200, #"{"Config":{"Healthcheck":{"Test":["NONE"]}}}"#, "web runs here: Up"),
       (200, #"{"State":{"Health":{"Status":""}}}"#, "web runs here: Up"),
       (200, #"{"State":{}}"#, "web runs here: Up"), (403, "", "web runs here: Up"),
     ])
@@ -372,6 +376,24 @@ struct EngineTrackerTests {
       return hangs ? .silence : .answer(500, "")
     }
     #expect(try await engine.containers(of: .container("web")).map(\.isHealthy) == [last.isHealthy])
+    try await server.close()
+  }
+
+  @Test(
+    "docker with a container: only one without a health check is no longer asked for its health",
+    arguments: ["healthy", "starting", "stopped", "reset", ""])
+  func laterHealth(first: String) async throws {
+    let directory = try TemporaryDirectory()
+    let list = #"[{"Id":"only-container","Names":["/web"],"State":"running","Status":"Up"}]"#
+    let server = try await engine(directory) { _ in .silence }
+    let engine = Engine(socket: "\(directory.path)/\(Self.socket)")
+    var isHealthy: [Bool] = []
+    for health in [first, "unhealthy"] {
+      let details = #"{"State":{"Health":{"Status":"\#(health)"}}}"#
+      server.answer { .answer(200, $0.target.hasPrefix("/containers/json") ? list : details) }
+      isHealthy = try await engine.containers(of: .container("web")).map(\.isHealthy)
+    }
+    #expect(isHealthy == [first.isEmpty])
     try await server.close()
   }
 
@@ -582,8 +604,12 @@ struct EngineTrackerTests {
     #expect(
       health.judge(doubt, at: at(0)).verdict == .failure, "there is no grace period before the first healthy result")
     #expect(health.judge(healthy, at: at(5)).verdict == .success)
-    #expect(health.judge(doubt, at: at(10)) == CheckResult(.success, "unknown for 0 ms: no leader"))
-    #expect(health.judge(unknown, at: at(39)) == CheckResult(.success, "unknown for 29 s: hangs"))
+    for (snapshot, time, detail) in [
+      (doubt, 10, "unknown for 0 ms: no leader"), (unknown, 39, "unknown for 29 s: hangs"),
+    ] {
+      let result = health.judge(snapshot, at: at(time))
+      #expect(result.verdict == .success && result.detail == detail && result.benignCause == .noQuorum)
+    }
     #expect(health.judge(unknown, at: at(40)).verdict == .timeout)
     #expect(health.judge(doubt, at: at(41)).verdict == .failure, "the grace period does not begin again")
     #expect(health.judge(healthy, at: at(45)).verdict == .success)

@@ -71,8 +71,42 @@ import Watches
     let script = "/usr/bin/env | sort | tr '\\n' ' '"
     let report = try await firstReport(
       program(try directory.file("check", "#!/bin/sh\nunset PWD OLDPWD\n\(script)\n")), name: "proxy-check")
-    #expect(report.detail == "exit status 0: “PATH=\(TrackerHost.searchPath) VIPD_TRACKER=proxy-check”")
+    let user = try #require(Account.own)
+    let expected = "HOME=\(user.home) LOGNAME=\(user.name) PATH=\(TrackerHost.searchPath) USER=\(user.name)"
+    #expect(report.output == "\(expected) VIPD_TRACKER=proxy-check")
   }
+
+  @Test("A shell's line is neither on its command line, where pgrep would find it, nor in its environment")
+  func hiddenShellLine() async throws {
+    let line = "cat /proc/$$/cmdline | grep -q nginx || env | grep -q nginx"
+    for check in [shell(line), program("/bin/bash", ["-ec", line])] {
+      #expect(try await firstReport(check).detail == "exit status 1 as user \(Account.ownName)")
+    }
+    let withArguments = program("/bin/sh", ["-c", "# a comment\necho \"$0 $1\" 'a  $b'", "zero", "one"])
+    #expect(try await firstReport(withArguments).detail.hasPrefix("exit status 0: “zero one a "))
+  }
+
+  @Test("A missing or broken script needs no privileges, but any other failure may")
+  func causeOfFailure() async throws {
+    let directory = try TemporaryDirectory()
+    let missing = "\(directory.path)/missing"
+    let broken = [
+      program(missing), shell(missing), program("/usr/bin/env", ["missing"]), program("/bin/sh", [missing]),
+      program("/etc/passwd"), program(try directory.file("check", "#!/missing\n")),
+    ]
+    for check in broken { #expect(try await firstReport(check).needsNoPrivileges == true, "\(check)") }
+    #expect(try await firstReport(shell("exit 1")).needsNoPrivileges == false)
+  }
+
+  @Test(
+    "Only a script that runs ping needs the permission for it",
+    arguments: [
+      ("/usr/bin/ping -c 1 gateway", true), ("/bin/sh -c ping -c1 gateway >/dev/null 2>&1", true),
+      ("#!/bin/sh\nif ! ping6 -c1 ::1; then exit 1; fi", true), ("/usr/bin/env ping gateway", true),
+      ("x=$(timeout 2 ping gateway)", true), ("redis-cli ping | grep PONG", false),
+      ("curl http://127.0.0.1/ping -f", false), ("true # then ping it", false),
+    ])
+  func ping(text: String, isNeeded: Bool) { #expect(PingPermission.isNeeded(by: text) == isNeeded) }
 
   @Test("A script inherits no blocked or ignored signal")
   func inheritedSignals() async throws {

@@ -123,7 +123,7 @@ import Watches
           return await run.result(within: .seconds(60))
         }
       }
-      for await result in group { #expect(result == CheckResult(.failure, "together")) }
+      for await result in group { #expect(result?.verdict == .failure && result?.detail == "together") }
     }
   }
 

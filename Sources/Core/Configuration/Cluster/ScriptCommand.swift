@@ -51,5 +51,5 @@ public struct ScriptCommand: Sendable, Hashable {
   }
 
   /// What `shell: true` has given to the shell; nil for other commands.
-  private var shellLine: String? { words.starts(with: ["/bin/sh", "-c"]) ? words.dropFirst(2).first : nil }
+  var shellLine: String? { words.starts(with: ["/bin/sh", "-c"]) ? words.dropFirst(2).first : nil }
 }

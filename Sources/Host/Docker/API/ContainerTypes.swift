@@ -25,18 +25,14 @@ public struct Container: Decodable, Sendable, Identifiable {
   var isRunning: Bool { state == "running" }
 
   /// False if its health check fails, or has no result yet. True without a health check.
-  var isHealthy: Bool { !status.contains("(unhealthy)") && !status.contains("(health: starting)") }
+  var isHealthy: Bool { !status.contains("(unhealthy)") && !status.contains("(health: ") }
 
   var hasHealthCheck: Bool { !isHealthy || status.contains("(healthy)") }
 
   /// Adds the container's health to a status that lacks it, in Docker's words.
-  mutating func add(_ health: ContainerDetails.Health) {
-    switch health.status {
-    case "healthy": status += " (healthy)"
-    case "unhealthy": status += " (unhealthy)"
-    case "starting": status += " (health: starting)"
-    default: break
-    }
+  mutating func addHealth(from details: ContainerDetails) {
+    guard let health = details.health else { return }
+    status += ["healthy", "unhealthy"].contains(health) ? " (\(health))" : " (health: \(health))"
   }
 
   func isNamed(_ name: String) -> Bool { names?.contains("/\(name)") == true }
@@ -47,6 +43,13 @@ struct ContainerDetails: Decodable {
   var config: Config?
   var state: State?
 
+  /// The state of its health check; nil only if it has none. Podman may report no state before the first result.
+  var health: String? {
+    if let status = state?.health?.status, !["", "none"].contains(status) { return status }
+    let hasHealthCheck: Bool = (config?.healthcheck?.test?.first ?? "NONE").uppercased() != "NONE"
+    return hasHealthCheck ? "starting" : nil
+  }
+
   struct Config: Decodable {
     /// The signal with which Docker stops the container, as a number or a name; nil for SIGTERM.
     var stopSignal: String?
@@ -55,6 +58,8 @@ struct ContainerDetails: Decodable {
 
   /// Times are in nanoseconds. A number that is missing or 0 means Docker's default.
   struct HealthCheck: Decodable {
+    /// The command. It is empty, or `NONE`, if there is no check.
+    var test: [String]?
     var interval: Int?
     var timeout: Int?
     var retries: Int?
@@ -67,7 +72,8 @@ struct ContainerDetails: Decodable {
   }
 
   struct Health: Decodable {
-    /// starting, healthy, or unhealthy. Without a health check, it is missing, empty, or `none`.
+    /// starting, healthy, or unhealthy. Without a health check, it is missing, empty, or `none`. Podman also has `reset`
+    /// after a restart or a pause, and `stopped` if a check failed while the container stopped (libpod/healthcheck.go).
     var status: String?
   }
 }

@@ -15,7 +15,7 @@ final class HealthMemory: Sendable {
     if known?.hasHealthCheck == false { return listed }
     guard let details = try? await engine.details(of: listed.id, timeout: Self.timeout) else { return known ?? listed }
     var container = listed
-    if let health = details.state?.health { container.add(health) }
+    container.addHealth(from: details)
     last.withLock { $0 = container }
     return container
   }

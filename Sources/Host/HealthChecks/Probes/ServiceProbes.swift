@@ -66,11 +66,22 @@ extension ClusterConfiguration.HTTPCheck {
     return response.status == Self.unauthorized ? .login : redirectWithinSite(in: response).map(BlindSpot.redirect)
   }
 
-  /// Sends the request, and returns whether the server asks for a login, whatever its certificate is.
-  public func meetsLogin(within timeout: Duration) async -> Bool {
+  /// Sends the request of a check that has no options yet, whatever the server's certificate is. Nil unless the server
+  /// asks for a login, or redirects to another spelling of the same page, which a check can ask for instead.
+  public func blindSpotOfPlainURL(within timeout: Duration) async -> BlindSpot? {
     var lenient = self
     lenient.verifies = false
-    return (try? await lenient.request(to: endpoint).ask(within: timeout))?.status == Self.unauthorized
+    guard let response = try? await lenient.request(to: endpoint).ask(within: timeout) else { return nil }
+    if response.status == Self.unauthorized { return .login }
+    guard let destination = redirectWithinSite(in: response) else { return nil }
+    return destination.askedName == askedName || differsOnlyInWWW(from: destination) ? .redirect(to: destination) : nil
+  }
+
+  /// The name or address that the request asks for.
+  private var askedName: String { (host.map { String($0.prefix { $0 != ":" }) } ?? service.host).lowercased() }
+
+  private func differsOnlyInWWW(from other: Self) -> Bool {
+    other.askedName == "www.\(askedName)" || askedName == "www.\(other.askedName)"
   }
 
   /// The URL of a redirect to HTTPS, or to the same name with or without `www.`. Nil if `status` lists only redirects.
@@ -83,9 +94,7 @@ extension ClusterConfiguration.HTTPCheck {
       [target[...], target.prefix { $0 != "?" }, "/"].contains(destination.target[...])
     else { return nil }
     guard destination.isSecure == isSecure else { return destination.isSecure ? destination : nil }
-    let name = (host ?? service.host).prefix { $0 != ":" }.lowercased()
-    let newName = destination.service.host.lowercased()
-    return newName == "www.\(name)" || name == "www.\(newName)" ? destination : nil
+    return differsOnlyInWWW(from: destination) ? destination : nil
   }
 
   fileprivate func request(to endpoint: ServiceEndpoint) -> HTTPRequest {

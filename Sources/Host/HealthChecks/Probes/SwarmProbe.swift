@@ -52,14 +52,13 @@ struct SwarmHealth: Sendable {
     case .doubtful, .unknown:
       let since = doubtSince ?? now
       doubtSince = since
-      let verdict: CheckResult.Verdict = snapshot.meaning == .unknown ? .timeout : .failure
-      guard wasHealthy, since.duration(to: now) < gracePeriod else {
-        wasHealthy = false
-        var result = CheckResult(verdict, snapshot.words)
-        result.benignCause = .noQuorum
-        return result
-      }
-      return CheckResult(.success, "unknown for \(since.duration(to: now).inWords): \(snapshot.words)")
+      wasHealthy = wasHealthy && since.duration(to: now) < gracePeriod
+      var result: CheckResult =
+        wasHealthy
+        ? CheckResult(.success, "unknown for \(since.duration(to: now).inWords): \(snapshot.words)")
+        : CheckResult(snapshot.meaning == .unknown ? .timeout : .failure, snapshot.words)
+      result.benignCause = .noQuorum
+      return result
     }
   }
 }

@@ -26,6 +26,22 @@ public struct Invocation: Sendable {
     self.input = input
     self.user = user
   }
+
+  /// The same invocation, in which a shell gets its `-c` line from the environment. On the shell's command line,
+  /// `pgrep -f` would find its own pattern, and every user could read a password.
+  var hidingShellLine: Invocation {
+    let isShell: Bool = ["sh", "dash", "bash"].contains(command[0].baseName)
+    guard isShell, command.count >= 3, !command[2].hasPrefix("-") else { return self }
+    // Such as `-c`, or `-ec`.
+    guard command[1].hasPrefix("-"), command[1].hasSuffix("c"), command[1].dropFirst().allSatisfy(\.isLetter) else {
+      return self
+    }
+    var hidden: Invocation = self
+    // A pattern could match a longer name.
+    hidden.environment["_0"] = command[2]
+    hidden.command[2] = #"eval "unset _0; $_0""#
+    return hidden
+  }
 }
 
 extension TrackerHost {

@@ -26,7 +26,7 @@ struct ScriptExecution: Sendable {
     guard let user = script.user else {
       await blocking {
         // The first look-up of the name may block too.
-        _ = Account.ownName
+        _ = Account.own
         waitForFiles()
       }
       return await result(as: nil)
@@ -63,13 +63,16 @@ struct ScriptExecution: Sendable {
     var retriesLeft = Self.maxBusyRetries
     while true {
       do {
-        return judge(try await execute(as: account))
+        return await judge(try await execute(as: account))
       } catch let error as SubprocessError where error.underlyingError == .textFileBusy && retriesLeft > 0 {
         retriesLeft -= 1
         try? await Task.sleep(for: Self.busyBackoff)
       } catch let error as SubprocessError {
-        let reason = await blocking { addingCommaHint(to: explain(program, error), of: script.command) }
-        return CheckResult(.failure, reason)
+        return await blocking {
+          var result = CheckResult(.failure, addingCommaHint(to: explain(program, error), of: script.command))
+          result.needsNoPrivileges = !isReservedForOtherUsers(program)
+          return result
+        }
       } catch Errno.tooManyOpenFiles {
         return CheckResult(.failure, "\(program.hidingArguments): too many open files (raise LimitNOFILE)")
       } catch {
@@ -128,7 +131,7 @@ struct ScriptExecution: Sendable {
     let pipe = try OutputPipe()
     let result = try await Subprocess.run(
       .path(FilePath(command[0])), arguments: Arguments(Array(command.dropFirst())),
-      environment: .custom(environment(of: account)),
+      environment: .custom(environment(of: account ?? Account.own)),
       workingDirectory: "/", platformOptions: Self.isolation, input: try standardInput(), output: pipe.destination,
       error: pipe.destination
     ) { execution in
@@ -167,7 +170,7 @@ struct ScriptExecution: Sendable {
 
   private func environment(of account: Account?) -> [Environment.Key: String] {
     var variables: [Environment.Key: String] = [:]
-    for (name, value) in script.environment { variables[Environment.Key(stringLiteral: name)] = value }
+    for (name, value) in script.hidingShellLine.environment { variables[Environment.Key(stringLiteral: name)] = value }
     variables["PATH"] = TrackerHost.searchPath
     if let account {
       variables["HOME"] = account.home
@@ -195,22 +198,40 @@ struct ScriptExecution: Sendable {
   /// setpriv changes the user, and replaces itself by the program. Subprocess's own way can hang: it calls glibc's
   /// setuid in a child of clone3, where setuid waits for the parent's threads.
   private func command(as account: Account?) -> [String] {
-    guard let account, account.id != geteuid() else { return script.command }
+    let command: [String] = script.hidingShellLine.command
+    guard let account, account.id != geteuid() else { return command }
     let groups = account.groups.map(String.init).joined(separator: ",")
     return ["/usr/bin/setpriv", "--reuid=\(account.id)", "--regid=\(account.group)", "--groups=\(groups)", "--"]
-      + script.command
+      + command
   }
 
-  private func judge(_ status: TerminationStatus) -> CheckResult {
+  private func judge(_ status: TerminationStatus) async -> CheckResult {
     let output = run.output
     let ending =
       switch status {
       case .exited(let code): "exit status \(code)"
       case .signaled(let signal): "killed by signal \(Self.describe(signal: signal))"
       }
+    if status.isSuccess { return CheckResult(.success, ending + output.quotation, output: output.text) }
     // A script that works in an admin's shell often fails only because vipd runs it as another user.
-    let user = status.isSuccess ? "" : " as user \(script.user ?? Account.ownName)"
-    return CheckResult(status.isSuccess ? .success : .failure, ending + user + output.quotation, output: output.text)
+    var user: String = " as user \(script.user ?? Account.ownName)"
+    let isPingForbidden: Bool = await isPingForbidden()
+    if isPingForbidden { user += ", who may not ping (allow it with the sysctl \(PingPermission.setting))" }
+    var result = CheckResult(.failure, ending + user + output.quotation, output: output.text)
+    result.needsNoPrivileges = isPingForbidden || status == Self.commandNotFound || output.reportsMissingFile
+    return result
+  }
+
+  /// The exit status of a shell, and of `env`, for a program that does not exist. POSIX, Shell Command Language §2.8.2
+  private static let commandNotFound: TerminationStatus = .exited(127)
+
+  /// Whether the script calls ping, and the kernel refuses that. ping's own message, if it is not discarded, asks for
+  /// a capability instead. With a `user`, ping gets that capability from its file.
+  private func isPingForbidden() async -> Bool {
+    guard script.user == nil, !PingPermission.isGranted else { return false }
+    return await blocking {
+      ScriptValidation(script.command, user: nil).texts().contains(where: PingPermission.isNeeded)
+    }
   }
 
   /// A signal's number, with its name if it has one: `9 (SIGKILL)`.

@@ -91,6 +91,9 @@ struct OutputTail: Sendable {
   /// The kept output; nil if there was none.
   var text: String? { bytes.isEmpty ? nil : String(decoding: bytes, as: UTF8.self) }
 
+  /// Whether the last line has the C library's words for ENOENT, as from an interpreter whose script is missing.
+  var reportsMissingFile: Bool { lastLine(of: bytes)?.contains("No such file") == true }
+
   /// The last line, for the end of a message; empty if there was no printable output.
   var quotation: String {
     guard let line = lastLine(of: bytes) else { return "" }

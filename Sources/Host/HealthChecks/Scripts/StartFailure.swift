@@ -86,6 +86,14 @@ func interpreterLine(of path: String) -> [String] {
 /// Whether the calling thread lacks the permission to execute the file.
 func isDeniedToThisThread(_ path: String) -> Bool { !mayExecute(path) && errno == EACCES }
 
+/// Whether the calling thread may not execute the file, although a user with more privileges might.
+func isReservedForOtherUsers(_ path: String) -> Bool {
+  var file = stat()
+  guard stat(path, &file) == 0 else { return errno == EACCES }
+  let isExecutable: Bool = file.st_mode & (S_IXUSR | S_IXGRP | S_IXOTH) != 0
+  return isExecutable && ([path] + interpreterLine(of: path).prefix(1)).contains(where: isDeniedToThisThread)
+}
+
 /// This process's user, for messages: `user vipd`, or `user 998`.
 private let ownUserName: String = {
   let name = userName(geteuid())

@@ -23,8 +23,10 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   public var benignCause: BenignCause?
   /// How the server has rejected the latest HTTP check; nil for all other results.
   public var rejection: Rejection?
-  /// The status with which the latest HTTP check has failed. Nil for other results, and from a helper of 0.11.6.
+  /// The status with which the latest HTTP check has failed. Nil for other results.
   var httpStatus: Int?
+  /// True if a script has failed for a known cause that calls for no other user, such as a missing file.
+  public var needsNoPrivileges: Bool?
   /// Whether the check could not run, so that nothing is known about the service. Only vipd sets it, never a helper.
   public var isHelperFault: Bool = false
   /// The number in a file, which is added to the priority while the tracker is up; nil for other trackers.
@@ -48,7 +50,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
 
   private enum CodingKeys: String, CodingKey {
     case name, kind, isUp, detail, isStopping, dynamicWeight, output, lastCheckDuration, lastCheckBegin
-    case successes, failures, checks, timeouts, verdict, rejection, httpStatus
+    case successes, failures, checks, timeouts, verdict, rejection, httpStatus, needsNoPrivileges
     // During an upgrade, the daemon and its helpers may differ in version, so no key may be renamed.
     case benignCause = "excuse"
   }
@@ -98,6 +100,8 @@ struct CheckResult: Sendable, Hashable {
   let rejection: TrackerReport.Rejection?
   /// See ``TrackerReport/httpStatus``.
   let httpStatus: Int?
+  /// See ``TrackerReport/needsNoPrivileges``.
+  var needsNoPrivileges: Bool?
 
   init(
     _ verdict: Verdict, _ detail: String, dynamicWeight: Int? = nil, output: String? = nil, isStopping: Bool = false,
@@ -173,6 +177,7 @@ extension TrackerReport {
     output = result.output
     rejection = result.rejection
     httpStatus = result.httpStatus
+    needsNoPrivileges = result.needsNoPrivileges
     isStopping = result.isStopping
     // Until `rise` checks have passed, the last failure is why the tracker is down.
     if result.verdict != .success || isUp == true { benignCause = result.benignCause }

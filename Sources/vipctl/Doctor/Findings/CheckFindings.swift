@@ -132,10 +132,11 @@ struct CheckFindings {
     let report = await TrackerHost(helperUser: ScriptValidation.defaultUser).checkOnce(tracker)
     let mayFailHere = tracker.isPrimary || report.benignCause == .elsewhere
     guard report.isUp != true, !mayFailHere else { return nil }
+    let privilegeAdvice: String? = report.needsNoPrivileges == true ? nil : tracker.privilegeAdvice
     return Problem(
       .tracker, .warning, tracker.name.rawValue, seen: "the check fails now: \(report.detail)",
       why: "this node would not take over from healthy nodes",
-      advice: DaemonFindings.trackerAdvice(for: tracker, adding: report.advice ?? tracker.privilegeAdvice),
+      advice: DaemonFindings.trackerAdvice(for: tracker, adding: report.advice ?? privilegeAdvice),
       fix: tracker.commandsToExamine)
   }
 

@@ -63,7 +63,9 @@ public struct Doctor: Sendable {
     let unit = await ServiceUnit()
     findings += SecretFindings(context: context, unit: unit).findings
     let isFileInQuestion = findings.contains { $0.subject == context.file.path }
-    if context.file.path == ClusterFile.standardPath, unit.startsAsVipd, !isFileInQuestion {
+    if context.file.path == ClusterFile.standardPath, unit.startsAsVipd, !isFileInQuestion,
+      !unit.receives(file: context.file.path)
+    {
       let helpers = HelperAccess(context.configuration, on: [context.node])
       if let problem = helpers.unreadableFile { findings.append(problem) }
     }

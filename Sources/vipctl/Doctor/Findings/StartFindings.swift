@@ -31,12 +31,26 @@ public struct StartFindings {
   private func errors(on nodes: [ClusterConfiguration.NodeEntry]) -> [Problem] {
     let path = ClusterFile.standardPath
     let helpers = HelperAccess(configuration, on: nodes)
-    let unreadable = unit.startsAsVipd ? hidden(path) ?? unreadableFile(at: path) ?? helpers.unreadableFile : nil
-    return [unreadable ?? helpers.untrustedFile].compactMap(\.self) + keys
+    let denied: Problem? = unit.receives(file: path) ? nil : unreadableFile(at: path) ?? helpers.unreadableFile
+    let unreadable = unit.startsAsVipd ? hidden(path) ?? denied : nil
+    return [unreadable ?? helpers.untrustedFile, socketDirectory].compactMap(\.self) + keys
+  }
+
+  /// An error if vipd could not create the directory of its control socket. It creates only the last level.
+  private var socketDirectory: Problem? {
+    let socket: String = configuration.control.socket
+    guard unit.argument(of: "--control") == nil, !unit.mayCreateDirectory(for: socket),
+      let parent = socket.directoryPrefix, let above = String(parent.dropLast()).directoryPrefix,
+      access(parent, F_OK) != 0, errno == ENOTDIR || access(above, F_OK) != 0 && errno != EACCES
+    else { return nil }
+    return failure(
+      .clusterFile, socket, seen: "vipd cannot create the directory of control.socket: \(systemError(errno))",
+      advice: "choose a path in /run/vipd, or create \(parent) at each boot")
   }
 
   /// An error if the user vipd cannot read a cluster file. A vipd that starts as root needs that only for a reload.
   func unreadableFile(at path: String) -> Problem? {
+    guard !unit.receives(file: path) else { return nil }
     let repair =
       path == ClusterFile.standardPath ? HelperAccess.repair : ClusterFile.repair(path) + Self.directoryAdvice
     var problem = denied(path, .clusterFile, repair: repair)

@@ -29,6 +29,16 @@ struct ServiceUnit {
     return values(of: "User").last == "vipd" && !isPrivileged
   }
 
+  /// Whether root sends this file to vipd and its helpers, so that they need no permission for it.
+  func receives(file path: String) -> Bool {
+    let hasSocket: Bool = words(of: "Wants").contains("vipd-file.socket")
+    var directory: stat = stat()
+    guard hasSocket, path == ClusterFile.standardPath, stat("/etc/vipd", &directory) == 0 else { return false }
+    // vipd still looks for the key there.
+    let mayEnter: Bool = directory.st_mode & (directory.st_gid == groupNumber("vipd") ? S_IXGRP : S_IXOTH) != 0
+    return mayEnter && FileTrust().problem(with: path) == nil
+  }
+
   /// The groups that the unit gives to vipd.
   var groups: [UInt32] { words(of: "Group", "SupplementaryGroups").compactMap { groupNumber($0) ?? UInt32($0) } }
 
@@ -43,6 +53,13 @@ struct ServiceUnit {
     // Only a command that runs as root can write to /etc.
     let mayWrite = path.hasPrefix("/etc/") ? runsAsRoot("ExecStartPre") : !values(of: "ExecStartPre").isEmpty
     return mayWrite || mayBypass(file: path)
+  }
+
+  /// Whether systemd, or a command of the unit, may create the directory of a file at the start.
+  func mayCreateDirectory(for path: String) -> Bool {
+    let provided: [String] =
+      words(of: "RuntimeDirectory").map { "/run/\($0)/" } + words(of: "StateDirectory").map { "/var/lib/\($0)/" }
+    return mayProvide(file: path) || provided.contains(where: path.hasPrefix)
   }
 
   /// Whether vipd may never read the file on disk, because of a mount or another cluster file.

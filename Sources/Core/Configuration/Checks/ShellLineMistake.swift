@@ -1,0 +1,135 @@
+import TextOutput
+
+/// A well-known mistake in a command line for /bin/sh, with which a check's result does not depend on its service.
+///
+/// This recognizes the usual spellings, and does not parse the shell's language. A mistake is an error in the cluster
+/// file, so a line counts as correct if there is any doubt.
+enum ShellLineMistake: Sendable {
+  /// `curl … &>/dev/null`
+  case bashRedirection
+  /// `ps aux | grep nginx`
+  case grepFindsItself
+  /// `timeout 2 pgrep -f nginx`
+  case pgrepFindsTimeout
+
+  init?(in script: ClusterConfiguration.ScriptCheck) {
+    if let line = ScriptCommand(script.command).shellLine {
+      self.init(in: line)
+    } else if Command(script.command).searchesOwnTimeout {
+      self = .pgrepFindsTimeout
+    } else {
+      return nil
+    }
+  }
+
+  private init?(in line: String) {
+    // A here-document may be meant for another shell.
+    guard !line.contains("<<") else { return nil }
+    let code: String = Self.maskingQuotes(in: line).replacing("|\n", with: "|")
+    let pipelines: [[Command]] = code.split(separator: pipelineEnd).map { $0.split(separator: "|").map { Command($0) } }
+    if code.contains("&>") {
+      self = .bashRedirection
+    } else if pipelines.contains(where: Self.searchesOwnGrep), !code.contains(comparisonThatAllowsForGrep) {
+      self = .grepFindsItself
+    } else if pipelines.joined().contains(where: \.searchesOwnTimeout) {
+      self = .pgrepFindsTimeout
+    } else {
+      return nil
+    }
+  }
+
+  var message: String {
+    switch self {
+    case .bashRedirection: "/bin/sh reads '&>' as the start of a background job, so the command's result is lost"
+    case .grepFindsItself: "grep finds itself in the output of ps, so this check does not notice a dead service"
+    case .pgrepFindsTimeout: "pgrep -f finds the timeout command, so this check does not notice a dead service"
+    }
+  }
+
+  var cure: String {
+    switch self {
+    case .bashRedirection: "write '>/dev/null 2>&1'"
+    case .grepFindsItself: "use a 'process' tracker, or put the pattern's first letter in brackets: '[n]ginx'"
+    case .pgrepFindsTimeout: "remove that command, and set the tracker's 'timeout'"
+    }
+  }
+
+  /// The line without comments, and with one word in place of each quoted text. A plain pattern stays a plain word.
+  private static func maskingQuotes(in line: String) -> String {
+    line.replacing(quoteOrComment) { match -> String in
+      let text: Substring = match.output
+      if text.drop(while: \.isWhitespace).hasPrefix("#") { return " " }
+      // This shell runs a command substitution in double quotes.
+      if text.hasPrefix("\"$(") { return maskingQuotes(in: String(text.dropFirst().dropLast())) }
+      // The pattern `a|b` matches its own text if `a` does, and so does `a.*b`.
+      let pattern: Substring = text.dropFirst().dropLast().prefix { $0 != "|" }
+      let word: String = pattern.replacing(".*", with: ".").replacing(" ", with: "_").description
+      return Command.isPlain(word) && !text.dropFirst().dropLast().contains(where: "\\$".contains) ? word : "?"
+    }
+  }
+
+  /// Whether the pipeline is `ps`, one `grep` that matches its own command line, and nothing that could drop that line.
+  private static func searchesOwnGrep(_ pipeline: [Command]) -> Bool {
+    guard pipeline.count >= 2, pipeline[0].listsAllCommandLines, pipeline[1].isPlainGrep else { return false }
+    return pipeline.dropFirst(2).allSatisfy { ["wc", "head", "tail", "cat"].contains($0.program) }
+  }
+}
+
+/// One command of a pipeline, without its redirections.
+private struct Command {
+  private static let keywords: Set<String> = ["if", "then", "elif", "else", "while", "until", "do", "!", "{", "exec"]
+  private static let harmlessOptions: Set<String> = ["--color", "--color=auto", "--count", "--ignore-case", "--quiet"]
+
+  let program: String
+  let arguments: [String]
+
+  init(_ text: Substring) {
+    self.init(text.split(whereSeparator: \.isWhitespace).map(String.init))
+  }
+
+  init(_ words: [String]) {
+    let command: ArraySlice<String> = words.drop(while: Self.keywords.contains).prefix { !$0.contains(">") }
+    program = command.first?.baseName ?? ""
+    arguments = Array(command.dropFirst())
+  }
+
+  /// Whether a regular expression matches its own text.
+  static func isPlain(_ pattern: String) -> Bool { !pattern.isEmpty && pattern.isAlphanumeric(orIn: "/._-:=@") }
+
+  private var operands: [String] { arguments.filter { !$0.hasPrefix("-") } }
+
+  /// The letters of all short options.
+  private var options: String { arguments.filter { $0.hasPrefix("-") && !$0.hasPrefix("--") }.joined() }
+
+  /// Whether this is a `ps` that shows the arguments of all processes. `ps -e` and `ps axc` show only names. ps(1)
+  var listsAllCommandLines: Bool {
+    guard program == "ps", let first = arguments.first else { return false }
+    // BSD's options have no dash.
+    let isBSDStyle: Bool = !first.hasPrefix("-") || first.hasPrefix("-aux")
+    // A name may follow these options without a space.
+    let letters: String = isBSDStyle ? first + options : String(options.prefix { !"uUgGt".contains($0) })
+    guard letters.contains(where: "xeA".contains), !letters.contains(where: "cCpN".contains) else { return false }
+    guard letters.contains("o") || arguments.contains(where: { $0.hasPrefix("--format") }) else {
+      return letters.contains(where: "xfF".contains)
+    }
+    let columns: [Substring] = arguments.flatMap { argument in argument.split { !$0.isLetter } }
+    return columns.contains { ["args", "cmd", "command"].contains($0) }
+  }
+
+  var isPlainGrep: Bool {
+    guard ["grep", "egrep", "fgrep"].contains(program), operands.count == 1 else { return false }
+    let hasLongOption: Bool = arguments.contains { $0.hasPrefix("--") && !Self.harmlessOptions.contains($0) }
+    return Self.isPlain(operands[0]) && options.allSatisfy("-ceEFiqsw".contains) && !hasLongOption
+  }
+
+  var searchesOwnTimeout: Bool {
+    guard program == "timeout", operands.count == 3, operands[1].baseName == "pgrep" else { return false }
+    return Self.isPlain(operands[2]) && options.contains("f") && options.allSatisfy("-afl".contains)
+  }
+}
+
+private nonisolated(unsafe) let quoteOrComment: Regex<Substring> = #/'[^']*'|"(?:\\.|[^"\\])*"|\\.|(?:^|\s)[#].*/#
+private nonisolated(unsafe) let pipelineEnd: Regex<Substring> = #/&&|\|\||[;()`\n]/#
+/// As in `[ $(ps aux | grep -c nginx) -gt 1 ]`.
+private nonisolated(unsafe) let comparisonThatAllowsForGrep: Regex<Substring> =
+  #/(?:-gt|-le|-eq|-ne|=) +(?!0\b)\S|(?:-ge|-lt) +(?![01]\b)\S/#
