@@ -16,12 +16,16 @@ public struct InterfaceAddress: Sendable, Hashable, Comparable {
     prefixLength = host.family.addressBits
   }
 
-  /// Reads `address/length`; nil for anything else, including an address without a length.
+  /// Reads `address/length`, or an IPv4 `address/netmask`; nil for anything else, including an address without a length.
   public init?(_ text: some StringProtocol) {
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
-    guard parts.count == 2, let address = IPAddress(parts[0]), let length = Int(parts[1]),
-      String(length) == parts[1]  // no sign, no leading zero
-    else { return nil }
+    guard parts.count == 2, let address = IPAddress(parts[0]) else { return nil }
+    if address.family == .ipv4, let mask = IPv4Address(parts[1])?.rawValue {
+      guard mask.nonzeroBitCount + mask.trailingZeroBitCount == 32 else { return nil }
+      self.init(address: address, prefixLength: mask.nonzeroBitCount)
+      return
+    }
+    guard let length = Int(parts[1]), String(length) == parts[1] else { return nil }  // no sign, no leading zero
     self.init(address: address, prefixLength: length)
   }
 

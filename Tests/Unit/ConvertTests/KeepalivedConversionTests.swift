@@ -216,7 +216,7 @@ struct KeepalivedConversionTests {
           "n1.conf:20: warning: prioritty: unknown in vrrp_instance, and ignored, as in keepalived (did you mean 'priority'?)",
         text: "priority: 200"),
       Difference(
-        testDescription: "AH", keys: "version 2\n authentication { auth_type AH }",
+        testDescription: "AH", keys: "version 2\n authentication {\n auth_type AH\n auth_pass abc\n }",
         message: "instead of AH: stop keepalived", text: "version: 2"),
       Difference(
         testDescription: "a password in strict mode",

@@ -38,7 +38,27 @@ import TextOutput
   func mode(umask: String) async throws {
     let run = try await run("umask \(umask)", Self.convert + " --output vipd.yaml", "stat --format %a vipd.yaml")
     #expect(run.output == "600\n", "\(run.errors)")
-    #expect(run.errors.contains("vipd.yaml has mode 600") && run.errors.contains("chown root:vipd"))
+    #expect(run.errors.contains("vipd.yaml has mode 600"))
+  }
+
+  @Test("A list in --address drops no host")
+  func addressList() async throws {
+    let run = try await run(
+      #""$0" convert a=in/main.conf b=in/main.conf --address a=10.0.10.31/24,b=10.0.10.32/24,c=10.0.10.33"#)
+    #expect(run.output.contains("10.0.10.32") && run.output.contains("10.0.10.33"), "\(run.errors)")
+  }
+
+  @Test(
+    "What keepalived ignores or cannot read is named, and causes no needless advice",
+    arguments: [
+      ("s|/24|/255.255.255.0|", "takes no netmask"), ("s|priority 100|&\\n advert_int 2s|", "takes no unit"),
+      ("s|priority 100|&\\n static_routes {\\n 0.0.0.0/0 via 10.0.10.1\\n }|", "belongs elsewhere"),
+      ("s|priority 100|&\\n authentication {\\n auth_type PASS\\n }|", "cluster key"),
+      ("s|include more.conf|&\\ninclude {.,missing}/*.more|", "in/missing/: no such directory"),
+    ])
+  func typedValue(edit: String, message: String) async throws {
+    let errors = try await run("sed -i '\(edit)' in/main.conf", Self.convert).errors
+    #expect(errors.contains(message) && !errors.contains("stop keepalived on all hosts"), "\(errors)")
   }
 
   // MARK: Refusals and their advice

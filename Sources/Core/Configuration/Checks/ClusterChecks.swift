@@ -87,6 +87,9 @@ struct ClusterChecks {
     for (tracker, yaml) in zip(cluster.trackers, root.entries(of: "trackers")) {
       diagnostics.add(
         NameChecks.references(tracker.nodes, in: yaml["nodes"], known: cluster.nodes.map(\.name), noun: "node"))
+      if case .script(let script) = tracker.kind, let mistake = ShellLineMistake(in: script) {
+        diagnostics.error(mistake.message, at: yaml["script"], hint: mistake.cure)
+      }
       if case .http(let check) = tracker.kind, !check.isSecure, !check.verifies {
         diagnostics.warn("'verify' has no effect without https", at: yaml["http"]?["verify"]?.keyPosition)
       }

@@ -8,9 +8,47 @@ public struct ScriptText: Sendable {
 
   /// - Parameter text: a script's file, or a command line.
   public init(_ text: String) {
+    var remainingVariables: Int = Self.maxVariables
     lineAboutKeepalived = Self.candidates(in: text).first { line in
-      Self.pipelines(in: line).flatMap(Self.code).contains(where: Self.mentionsKeepalived)
+      Self.pipelines(in: line).contains { pipeline in
+        guard Self.concernsKeepalived(pipeline) else { return false }
+        guard remainingVariables > 0, let assignment = pipeline.wholeMatch(of: literalAssignment) else { return true }
+        remainingVariables -= 1
+        return !Self.isHarmless(variable: assignment.name, value: assignment.value, in: text)
+      }
     }
+  }
+
+  /// Each variable costs a search of the whole text.
+  private static let maxVariables: Int = 20
+
+  private static func concernsKeepalived(_ pipeline: Substring) -> Bool {
+    // A client may log in under that name, unless its output goes to another program.
+    let isLoneClient: Bool = pipeline.prefixMatch(of: client) != nil && !pipeline.contains(/\|(?!\s*e?grep\s[^|]*$)/)
+    return code(in: isLoneClient ? pipeline.replacing(clientName, with: " ") : pipeline).contains(
+      where: mentionsKeepalived)
+  }
+
+  /// Whether each use of a variable would be harmless with its value, and with keepalived's name itself.
+  private static func isHarmless(variable name: Substring, value: Substring, in text: String) -> Bool {
+    let lines: [Substring] = text.split { $0 == "\n" || $0 == "\r\n" }
+    // Other code may read the variable.
+    if lines.contains(where: { $0.contains(indirection) }) { return false }
+    let uses: [Substring] = lines.filter { $0.contains("$\(name)") || $0.contains("${\(name)") }
+    guard !uses.isEmpty else { return value.contains(/keepalived[-_]\w|\w[-_]keepalived/) }
+    let expansions: [Substring] = uses.flatMap { line in
+      [expand(name, to: "keepalived", in: line), expand(name, to: value, in: line)]
+    }
+    return !expansions.flatMap(pipelines).contains { pipeline in
+      pipeline.wholeMatch(of: literalAssignment)?.name != name && concernsKeepalived(pipeline)
+    }
+  }
+
+  private static func expand(_ variable: Substring, to value: Substring, in line: Substring) -> Substring {
+    line
+      .replacing("${\(variable)}", with: value)
+      .replacing("${\(variable)", with: value + " ")
+      .replacing("$\(variable)", with: value)
   }
 
   /// What to change if the script controls keepalived or looks for it; nil if it does not.
@@ -68,3 +106,10 @@ private nonisolated(unsafe) let pathOfDaemon: Regex<Substring> =
 private nonisolated(unsafe) let commandInPipeline: Regex<Substring> = #/(?:"(?:\\.|[^"\\])*"|'[^']*'|\\.|[^|])+/#
 private nonisolated(unsafe) let commandSubstitution: Regex<Substring> = /\$\([^)]*|`[^`]*`?/
 private nonisolated(unsafe) let redirection: Regex<Substring> = #/>\s*[\w./-]+/#
+private nonisolated(unsafe) let literalAssignment: Regex<(Substring, name: Substring, value: Substring)> =
+  #/\s*(?:(?:local|readonly)\s+)?(?<name>\w+)=["']?(?<value>[\w.-]+)["']?\s*/#
+private nonisolated(unsafe) let indirection: Regex<Substring> = #/^\s*(?:source|\.|export|set -a)\s|\beval\s|\$\{!/#
+private nonisolated(unsafe) let client: Regex<Substring> =
+  #/\s*(?:(?:if|then|!|exec)\s+|\w+="?\$\()*(?:[\w/]*/)?(?:mysql\w*|mariadb[\w-]*|psql|pg_isready|redis-cli|curl|wget)\s/#
+private nonisolated(unsafe) let clientName: Regex<Substring> =
+  #/\s(?:-[uUA]\s*|--user(?:name|-agent)?[= ]\s*)["']?[\w.-]*keepalived[\w.:/-]*["']?/#

@@ -7,9 +7,17 @@ import VRRP
 extension ClusterConfiguration {
   /// The virtual routers in which the node `name` participates, in the file's order. Empty if the cluster has no such
   /// node.
-  public func virtualRouters(for name: NodeName) -> [VirtualRouterConfiguration] {
+  ///
+  /// - Parameter omitted: addresses to leave out. A virtual router without any other is left out too.
+  public func virtualRouters(for name: NodeName, without omitted: Set<IPAddress> = []) -> [VirtualRouterConfiguration] {
     guard let ownNode = node(named: name) else { return [] }
-    return virtualRouters.compactMap { configuration(of: $0, for: ownNode) }
+    return virtualRouters.compactMap { router in
+      var rest: VirtualRouterEntry = router
+      rest.addresses.removeAll { omitted.contains($0.ip) }
+      guard rest.addresses != router.addresses else { return configuration(of: router, for: ownNode) }
+      rest.routes.removeAll { route in route.source.map(omitted.contains) == true }
+      return rest.addresses.allSatisfy(\.ip.isLinkLocal) ? nil : configuration(of: rest, for: ownNode)
+    }
   }
 
   /// One node's part in a virtual router; nil if the node does not participate in it.

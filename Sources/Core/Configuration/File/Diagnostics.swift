@@ -78,7 +78,8 @@ extension YAMLNode {
     if case .unusable = content { return .alreadyReported }
     if isEmpty || text == "" { return error("'\(key)' has no value", hint: hint) }
     let subject = key.isEmpty ? "the file" : "'\(key)'"
-    return error("\(subject) must be \(expected), not \(found ?? description)", hint: hint)
+    return error(
+      "\(subject) must be \(expected), not \(found ?? description)", hint: text.flatMap(TypingMistake.hint) ?? hint)
   }
 
   /// Reads every element of a list.

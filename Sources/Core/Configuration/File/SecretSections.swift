@@ -10,6 +10,8 @@ struct SecretSections {
   private static let ellipsis = "'…'"
   private static let endOfFile = SourcePosition(line: .max, column: .max)
   private static let sectionKeys = ["alerts", "notify", "password", "signing"]
+  /// The keys outside those sections whose value may have a secret.
+  private static let valueKeys: [String] = sectionKeys + ["http", "url", "script", "body"]
   private static let ownWords: Set<String> = {
     let program = ClusterConfiguration.Program.keys
     let request = Request.keys
@@ -32,6 +34,9 @@ struct SecretSections {
   /// The keys and values anywhere in the file that were probably meant as a URL, which may have a token.
   private var urls: [SourcePosition: [String]] = [:]
 
+  /// The keys without a value that may be the rest of a secret after a comma.
+  private var cutOffKeys: Set<SourcePosition> = []
+
   init() {}
 
   init(of root: YAMLNode) { collect(root, upTo: Self.endOfFile, isSecret: false) }
@@ -47,6 +52,9 @@ struct SecretSections {
       message.replace(text.quoted, with: Self.ellipsis)
     }
     var concealed = diagnostic
+    if cutOffKeys.contains(diagnostic.position) {
+      concealed.hint = "in braces, a comma ends a value: put the value before this in quotation marks"
+    }
     concealed.concealedMessage = message.replacing(quotedText) { match in
       Self.ownWords.contains(String(match.quotation)) ? match.0 : match.space + Self.ellipsis
     }
@@ -78,7 +86,20 @@ struct SecretSections {
     switch node.content {
     case .sequence(let children), .mapping(let children):
       let ends = children.dropFirst().map(\.keyPosition) + [end]
-      for (child, end) in zip(children, ends) { collect(child, upTo: end, isSecret: isSecret) }
+      // In braces, a comma ends a value without quotes, and YAML reads the rest as the next keys.
+      var lineOfSecret: Int?
+      for (child, end) in zip(children, ends) {
+        let mayBeRest: Bool = child.keyPosition.line == lineOfSecret && child.keyPosition >= node.position
+        if mayBeRest, child.text == "" { cutOffKeys.insert(child.keyPosition) }
+        collect(child, upTo: end, isSecret: isSecret || mayBeRest)
+        guard case .mapping = node.content, case .scalar(let text, isPlain: true) = child.content else { continue }
+        guard isSecret || Self.valueKeys.contains(child.key) || text.contains("://") else { continue }
+        let line: Int = child.position.line
+        let column: Int = child.position.column
+        lineOfSecret = line
+        // The tree lacks a duplicate key.
+        ranges.append(SourcePosition(line: line, column: column + 1)..<SourcePosition(line: line, column: .max))
+      }
     case .scalar, .unusable: break
     }
   }

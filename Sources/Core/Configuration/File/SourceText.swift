@@ -68,6 +68,8 @@ struct SourceText: Sendable {
           break
         } else if isUndecodable(scalar) {
           return Self.notUTF8(at: position)
+        } else if scalar == TypingMistake.fullWidthColon {
+          return Diagnostics("a full-width colon does not end a key", at: position, hint: TypingMistake.colonHint)
         } else if let pasted = PastedCharacter(scalar) {
           return pasted.error(at: position)
         }

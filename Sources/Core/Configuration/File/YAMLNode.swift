@@ -16,10 +16,10 @@ struct YAMLNode: Sendable {
     case unusable
   }
 
-  /// Whether the file has no value here: `key:`, `key: ~`, or `key: null`.
+  /// Whether the file has no value here: `key:`, `key: ~`, or `key: null`, also as `Null` or `NULL`.
   var isEmpty: Bool {
     guard case .scalar(let text, isPlain: true) = content else { return false }
-    return ["", "~", "null"].contains(text)
+    return text.isEmpty || text.isYAMLNull
   }
 
   /// Whether the value is ``isEmpty`` or `[]`, as templates write a key that is not used.
@@ -67,6 +67,9 @@ struct YAMLNode: Sendable {
 }
 
 extension String {
+  /// Whether YAML reads the text as null, unless it is quoted. YAML 1.2 §10.3.2
+  var isYAMLNull: Bool { ["~", "null", "Null", "NULL"].contains(self) }
+
   /// The text for a message: in single quotes, at most 60 characters long, without characters that would disturb a
   /// terminal.
   var quoted: String {

@@ -116,12 +116,18 @@ final class YAMLParser {
   private func values(depth: Int) throws -> [YAMLNode] {
     var values: [YAMLNode] = []
     var merged: [YAMLNode] = []
+    var hasMergeKey: Bool = false
     var lineOfKey: [String: Int] = [:]
     while case let event = try nextEvent(), event.type != YAML_MAPPING_END_EVENT {
       let key = try node(from: event, depth: depth, key: "")
       let value = try node(from: try nextEvent(), depth: depth, key: key.text ?? "", keyPosition: key.position)
       switch key.content {
       case .scalar("<<", isPlain: true):
+        // Programs disagree about which of two merge keys wins.
+        if exchange(&hasMergeKey, with: true) {
+          diagnostics.error(
+            "a second merge key", at: key.position, hint: "write '<<: [*a, *b]', where the first one wins")
+        }
         merged += valuesToMerge(from: value)
       case .scalar(let text, _):
         if let line = lineOfKey[text] {

@@ -167,6 +167,9 @@ extension Format<Bool> {
 extension Format<Int> {
   static func integer(_ range: ClosedRange<Int>) -> Format {
     .text("a whole number from \(range.lowerBound) to \(range.upperBound)") { text in
+      let hasTypographicMinus: Bool =
+        text.first.map("\u{2010}\u{2011}\u{2012}\u{2013}\u{2014}\u{2212}".contains) == true
+      let text: String = hasTypographicMinus ? "-" + text.dropFirst() : text
       // A number with a leading zero is rejected, because some programs read it as octal.
       guard let number = Int(text), range.contains(number), "\(number)" == text.trimmingPrefix("+") else { return nil }
       return number
@@ -179,7 +182,7 @@ extension Format<Duration> {
     .text(
       "a duration from \(range.lowerBound.written) to \(range.upperBound.written)",
       hint: { text in
-        Int(text) == nil
+        !text.allSatisfy { $0.isNumber || $0 == "." }
           ? "the units are ms, s, m, and h, one at a time: '90s', not '1m30s'"
           : "add the unit: '\(text)s' or '\(text)ms'"
       },
@@ -292,7 +295,7 @@ extension String {
       }
     }
     let looksLikeListItem = first == "-" && Int(self) == nil
-    let looksLikeNull = isEmpty || self == "null"
+    let looksLikeNull = isEmpty || isYAMLNull
     if isPlain, !looksLikeListItem, !looksLikeNull { return self }
     return "\"" + unicodeScalars.map(\.yamlEscaped).joined() + "\""
   }
@@ -315,11 +318,14 @@ extension Unicode.Scalar {
 }
 
 extension Duration {
-  private static let millisecondsPerUnit = ["h": 3_600_000, "m": 60_000, "s": 1000, "ms": 1]
+  private static let units: [(milliseconds: Int, names: [Substring])] = [
+    (1, ["ms", "msec", "msecs", "millisecond", "milliseconds"]), (1000, ["s", "sec", "secs", "second", "seconds"]),
+    (60_000, ["m", "min", "mins", "minute", "minutes"]), (3_600_000, ["h", "hr", "hrs", "hour", "hours"]),
+  ]
   /// The limit of digits on each side of the decimal point.
   private static let maxDigits = 9
 
-  /// Reads `500ms`, `500 ms`, `1.5s`, `2m`, `1h`, and `0`; nil for anything else, and for parts of a millisecond.
+  /// Reads `500ms`, `500 ms`, `1.5s`, `2sec`, `2m`, `1h`, and `0`; nil for anything else, and for parts of a millisecond.
   public init?(written text: String) {
     if text == "0" {
       self = .zero
@@ -327,7 +333,7 @@ extension Duration {
     }
     let number = text.prefix { ("0"..."9").contains($0) || $0 == "." }
     let unitName = text.dropFirst(number.count).trimmingPrefix(" ")
-    guard let unit = Self.millisecondsPerUnit[String(unitName)] else { return nil }
+    guard let unit = Self.units.first(where: { $0.names.contains(unitName) })?.milliseconds else { return nil }
     let parts = number.split(separator: ".", omittingEmptySubsequences: false)
     let isDecimal = parts.count <= 2 && parts.allSatisfy { (1...Self.maxDigits).contains($0.count) }
     guard isDecimal, let digits = Int(parts.joined()) else { return nil }

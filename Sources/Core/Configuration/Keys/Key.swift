@@ -51,7 +51,7 @@ extension Key {
     // A template's missing variable must not remove the password, and `null` may be meant as one.
     case "password": return false
     // An empty list could mean none or the default, and a missing variable must not turn signing off.
-    case "nodes", "when", "signing": return value.text == "null" || value.text == "~"
+    case "nodes", "when", "signing": return value.text?.isYAMLNull == true
     default: return true
     }
   }
@@ -78,7 +78,8 @@ struct Mapping<Target: Sendable>: Sendable {
       let nearest = NearestWord.to(value.key, among: keys.map(\.name))
       if let nearest { suggested.insert(nearest) }
       diagnostics.error(
-        "unknown key \(value.key.quoted)", at: value.keyPosition, hint: hint(for: value.key, nearest: nearest))
+        "unknown key \(value.key.quoted)", at: value.keyPosition,
+        hint: TypingMistake.hint(for: value.key) ?? hint(for: value.key, nearest: nearest))
     }
     for key in keys {
       let example = "for example: \(key.name): \(key.example)"

@@ -69,7 +69,7 @@ extension ClusterConfiguration.Tracker {
     kind(
       "script", scriptFormat, { .script($0) }, example: "[/usr/local/bin/check-site, --port, \"443\"]",
       "A program's absolute path and arguments, as a list, or only the path. It must exit with 0 before the timeout; then its whole process "
-        + "group is killed. By default, it runs as the user vipd-checks, without capabilities, with `VIPD_TRACKER` and `PATH` as its environment."
+        + "group is killed. By default, it runs as the user vipd-checks, without capabilities, with only `VIPD_TRACKER`, `PATH`, `HOME`, `USER`, and `LOGNAME` in its environment."
     ) { kind in
       guard case .script(let check) = kind else { return nil }
       return check

@@ -17,11 +17,11 @@ struct CheckCommand: AsyncParsableCommand {
       It rejects a node whose address is only on lo or a dummy interface, although vipd would wait for that to change.
 
       For the installed file, \(ClusterFile.standardPath), it also examines this host. It is an error if vipd or a helper could not use \
-      that file, the cluster key, or a signing key's file after a restart. It warns if this host is not exactly one node, if an `interface` is missing, \
+      that file, the cluster key, a signing key's file, or the directory of `control.socket` after a restart. It warns if this host is not exactly one node, if an `interface` is missing, \
       or if a check's host name resolves to the virtual address.
 
       Only root can test permissions. The tests follow the files of vipd's unit, so run `systemctl daemon-reload` after an edit. They skip \
-      `control.socket`, credentials with encryption or a specifier, and files that a drop-in may provide, as with BindPaths.
+      credentials with encryption or a specifier, and files that a drop-in may provide, as with BindPaths.
 
       Exit codes: 0 all files are valid; 1 at least one is not; 64 usage error.
       """)

@@ -154,14 +154,34 @@ final class ConversionFiles: Sendable {
 
   /// The files that match a relative pattern in a copy. A missing directory there may not have been copied.
   private func copies(matching pattern: String, beside file: String, for include: String) -> [KeepalivedSource] {
-    let copies = files(matching: escapedDirectory(of: file) + pattern)
-    // The directory ends before the first wildcard, and before braces that have a slash inside.
-    let subdirectory = pattern.replacing(fromFirstWildcard, with: "").directoryPrefix ?? ""
-    if copies.isEmpty, paths(matching: escapedDirectory(of: file) + subdirectory).isEmpty {
+    guard let alternatives = Self.expandingBraces(in: pattern) else {
+      recordFailure(of: include, "its braces have more than \(Self.maxAlternatives) alternatives")
+      return []
+    }
+    // The directory ends before the first wildcard.
+    for subdirectory in alternatives.map({ $0.replacing(fromFirstWildcard, with: "").directoryPrefix ?? "" }).uniqued
+    where paths(matching: escapedDirectory(of: file) + subdirectory).isEmpty {
       let cure = "copy it from the host for `include \(include)`; if the host has none, an empty one will do"
       recordFailure(of: (file.directoryPrefix ?? "") + subdirectory, "no such directory (\(cure))")
     }
-    return copies
+    return files(matching: escapedDirectory(of: file) + pattern)
+  }
+
+  private static let maxAlternatives: Int = 256
+
+  /// The patterns that a pattern with braces stands for; nil if they are too many.
+  private static func expandingBraces(in pattern: String) -> [String]? {
+    var (pending, expanded): ([String], [String]) = ([pattern], [])
+    while let next = pending.popLast() {
+      guard pending.count + expanded.count < maxAlternatives else { return nil }
+      guard let braces = next.firstMatch(of: /\{([^{}]*)\}/) else {
+        expanded.append(next)
+        continue
+      }
+      let words: [Substring] = braces.1.split(separator: ",", omittingEmptySubsequences: false)
+      pending += words.reversed().map { "\(next[..<braces.range.lowerBound])\($0)\(next[braces.range.upperBound...])" }
+    }
+    return expanded
   }
 
   /// Whether a main file is this host's own. A subdirectory may hold the copy of another host's files.
@@ -233,4 +253,4 @@ final class ConversionFiles: Sendable {
   private func fileExists(_ path: String) -> Bool { access(path, F_OK) == 0 }
 }
 
-private nonisolated(unsafe) let fromFirstWildcard: Regex<Substring> = #/(?:[*?\[]|\{[^}]*/).*/#
+private nonisolated(unsafe) let fromFirstWildcard: Regex<Substring> = #/[*?\[].*/#

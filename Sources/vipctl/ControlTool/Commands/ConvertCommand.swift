@@ -31,7 +31,7 @@ struct ConvertCommand: ParsableCommand {
 
   @Option(
     help: ArgumentHelp(
-      "A host's own address, if its file does not have it, or if it has no file. Can be repeated.",
+      "A host's own address, if its file does not have it, or if it has no file. Can be repeated, or be a list with commas.",
       valueName: "name=address"))
   var address: [String] = []
 
@@ -66,8 +66,7 @@ struct ConvertCommand: ParsableCommand {
     guard let configuration = conversion.configuration else { throw CommandFailure("no cluster file was generated") }
     try write(conversion.text)
     if let output {
-      let advice = "after you copy it to a node, let vipd read it: \(ClusterFile.repair(ClusterFile.standardPath))"
-      Terminal.report("note: \(output) has mode 600, because it can contain passwords (\(advice))")
+      Terminal.report("note: \(output) has mode 600, because it can contain passwords")
     }
     if configuration.needsKey {
       Terminal.report("note: the nodes also need a cluster key (\(KeyLocation.advice))")
@@ -108,10 +107,11 @@ struct ConvertCommand: ParsableCommand {
 
   private func givenAddresses() throws -> [String: [IPAddress]] {
     var addresses: [String: [IPAddress]] = [:]
-    for text in address {
+    for text in address.flatMap({ $0.split { $0 == "," || $0.isWhitespace } }) {
       let parts = text.split(separator: "=", maxSplits: 1)
-      guard parts.count == 2, let address = IPAddress(parts[1].prefix { $0 != "/" }) else {
-        throw ValidationError("--address \(text): must be NAME=ADDRESS")
+      guard parts.count == 2, let address = IPAddress(parts[1]) ?? InterfaceAddress(parts[1])?.ip else {
+        let hint: String = parts.last.flatMap(TypingMistake.hint).map { " (\($0))" } ?? ""
+        throw ValidationError("--address \(text): must be NAME=ADDRESS\(hint)")
       }
       addresses[String(parts[0]), default: []].append(address)
     }
@@ -121,7 +121,7 @@ struct ConvertCommand: ParsableCommand {
   private func write(_ text: String) throws {
     guard let output else { return Terminal.write(text) }
     do {
-      try NewFile(text: text, permissions: .ownerReadWrite).write(to: output)
+      try NewFile(contents: Array(text.utf8), permissions: .ownerReadWrite).write(to: output)
     } catch let error as Errno {
       throw CommandFailure("\(output): \(systemError(error.rawValue))")
     }

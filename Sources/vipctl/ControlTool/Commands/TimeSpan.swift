@@ -25,7 +25,7 @@ extension TimeSpan: ExpressibleByArgument {
 
   init?(argument: String) {
     // Only the command line needs days: `history --since 7d`.
-    let days = argument.hasSuffix("d") ? Duration(written: argument.dropLast() + "h").map { $0 * 24 } : nil
+    let days = argument.contains(/\d ?d$/) ? Duration(written: argument.dropLast() + "h").map { $0 * 24 } : nil
     guard let duration = days ?? Duration(written: argument), duration <= Self.maxDuration else { return nil }
     self.duration = duration
   }

@@ -55,7 +55,9 @@ struct HostInstance {
   /// The password that keepalived sends. Nil if it sends none.
   var password: [UInt8]? {
     guard !isStrict, instance.signing == nil, ["PASS", "AH"].contains(instance.authenticationType) else { return nil }
-    return Array((instance.password ?? "").utf8.prefix(KeepalivedSettings.maxPasswordBytes))
+    // Without a password, keepalived ignores `auth_type`. See its `vrrp_complete_instance`.
+    guard let password = instance.password, !password.isEmpty else { return nil }
+    return Array(password.utf8.prefix(KeepalivedSettings.maxPasswordBytes))
   }
 
   var signing: SigningEntry? {

@@ -121,8 +121,16 @@ struct InstanceReader {
   /// An address with an optional prefix length. Nil with an error if it is invalid, and without one for 0.0.0.0, which
   /// stands for no address.
   private func address(_ text: String, at place: KeepalivedPlace) -> InterfaceAddress? {
+    guard !text.contains(/\/\d+\./) else {
+      log.error(
+        "keepalived takes no netmask (write the prefix length that `ip address` shows on the holder)", about: text,
+        at: place)
+      return nil
+    }
     guard let address = InterfaceAddress(keepalived: text) else {
-      let cure = text.unicodeScalars.contains("\u{a0}") ? "remove its no-break space" : "write the address itself"
+      let cure =
+        text.unicodeScalars.contains("\u{a0}")
+        ? "remove its no-break space" : TypingMistake.hint(for: text) ?? "write the address itself"
       log.error("not an IP address (\(cure))", about: text, at: place)
       return nil
     }

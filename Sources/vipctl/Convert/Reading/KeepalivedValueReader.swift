@@ -109,8 +109,11 @@ struct KeepalivedValueReader {
   /// A time in seconds, which may have a fraction.
   func decimal(_ line: KeepalivedStatement, _ range: ClosedRange<Double>) -> Double? {
     if let number = line.arguments.first.flatMap({ Double($0) }), range.contains(number) { return number }
-    log.error(
-      "\(line.keyword) \(line.arguments.first ?? ""): must be seconds, at most \(range.upperBound)", at: line.place)
+    let text: String = line.arguments.first ?? ""
+    let cause: String =
+      text.contains(/^[\d.]+[A-Za-z]+$/)
+      ? "keepalived takes no unit (write the number of seconds alone)" : "must be seconds, at most \(range.upperBound)"
+    log.error("\(line.keyword) \(text): \(cause)", at: line.place)
     return nil
   }
 
@@ -165,7 +168,8 @@ struct KeepalivedValueReader {
   /// Reports a keyword that this reader does not convert.
   func logUnconverted(_ statement: KeepalivedStatement, in block: String) {
     let keyword = statement.keyword
-    if let (severity, advice) = KeepalivedKeywords.advice[keyword] {
+    let isMisplaced: Bool = keyword.hasPrefix("static_") && block != "keepalived.conf"
+    if !isMisplaced, let (severity, advice) = KeepalivedKeywords.advice[keyword] {
       log.add(severity, advice, about: keyword, at: statement.place)
       return
     }

@@ -38,7 +38,7 @@ struct IncludePathTests {
     ("/run/h4/keepalived.conf", "/usr/local/keepalived/etc/keepalived/conf.d/*.conf", .outside),
     ("/run/h4/keepalived.conf", "/run/prefix/etc/keepalived/conf.d/*.conf", .outside),
     ("/run/prefix/etc/keepalived/keepalived.conf", "/run/prefix/etc/keepalived/conf.d/*.conf", .outside),
-    ("/run/h4/keepalived.conf", "/etc/keepalived/{conf.d/*.conf,gone/*.conf}", .found([45])),
+    ("/run/h4/keepalived.conf", "/etc/keepalived/{conf.d/*.conf,gone/*.conf}", .missing("/run/h4/gone/")),
     ("/run/h2/etc/keepalived/keepalived.conf", "/etc/keepalived/conf.d/*.conf", .found([])),
     ("/run/h2/etc/keepalived/keepalived.conf", "/etc/keepalived/conf.d/*/*.conf", .found([])),
     ("/run/h4/keepalived.conf", "/etc/keepalived/{conf.d/*.cfg,conf.d/*.ini}", .found([])),
@@ -46,7 +46,7 @@ struct IncludePathTests {
 
     ("/etc/h2.conf", "/etc/keepalived/conf.d/*.conf", .missing("/etc/conf.d/")),
     ("h3/keepalived.conf", "/etc/keepalived/gone/*/*.conf", .missing("h3/gone/")),
-    ("/run/h4/keepalived.conf", "/etc/keepalived/{a,b}/*.conf", .missing("/run/h4/{a,b}/")),
+    ("/run/h4/keepalived.conf", "/etc/keepalived/{a,b}/*.conf", .missing("/run/h4/a/")),
     ("/run/h2/etc/keepalived/keepalived.conf", "/run/keepalived/*.conf", .outside),
     ("/run/h4/keepalived.conf", "/run/ha/conf.d/*.conf", .outside),
     ("/run/h4/keepalived.conf", "/run/h4/conf.d/*.conf", .outside),
