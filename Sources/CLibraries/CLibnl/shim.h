@@ -20,5 +20,9 @@
 static const int clibnl_group_link = RTNLGRP_LINK;
 static const int clibnl_group_ipv4_address = RTNLGRP_IPV4_IFADDR;
 static const int clibnl_group_ipv6_address = RTNLGRP_IPV6_IFADDR;
+static const int clibnl_group_ipv4_route = RTNLGRP_IPV4_ROUTE;
+static const int clibnl_group_ipv6_route = RTNLGRP_IPV6_ROUTE;
+static const int clibnl_group_ipv4_rule = RTNLGRP_IPV4_RULE;
+static const int clibnl_group_ipv6_rule = RTNLGRP_IPV6_RULE;
 static const int clibnl_group_conntrack_update = NFNLGRP_CONNTRACK_UPDATE;
 static const int clibnl_group_conntrack_destroy = NFNLGRP_CONNTRACK_DESTROY;

@@ -19,7 +19,7 @@ extension Problem.Kind {
     .stalledTracker, .failedHook, .failedScript, .failedAlert, .notSent, .misplacedAddress, .route, .connections,
     .connectionTracking, .clusterFile, .notReloaded, .unreadableFile, .restartNeeded, .keepalived, .swarm, .oneWay,
     .silentNetwork, .noIPContact, .isolatedPeer, .peerMismatch, .noKey, .exposedSecret, .stateDisk, .portInUse,
-    .withheldFailback,
+    .withheldFailback, .lostRoute, .refusedAddress,
   ]
 }
 
@@ -124,6 +124,14 @@ extension Problem.Kind {
   public static let withheldFailback: Self = Self(
     "withheld_failback", headline: { "\($0.node) was unreachable, and does not take \($0.addresses) back" },
     why: "if it is still broken, a failover to it causes an outage", commands: .anywhere(["vipctl history"]))
+  /// A host lacks a default route that it has had since its boot.
+  public static let lostRoute: Self = Self(
+    "lost_route", headline: { "\($0.nodes) \($0.isPlural ? "have" : "has") lost the default route" },
+    why: "clients behind a router get no answer while that node holds the address", commands: .here(["ip route"]))
+  /// vipd has started with a file that a reload had refused for this address.
+  public static let refusedAddress: Self = Self(
+    "refused_address", headline: { "another host has the new address \($0.address)" },
+    why: "it is left out until that host no longer answers", commands: .here(["vipctl reload --dry-run"]))
   /// A health check fails.
   public static let tracker: Self = Self(
     "tracker", headline: { "\($0.named("the health check")) fails on \($0.nodes)" },

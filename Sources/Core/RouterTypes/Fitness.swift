@@ -20,9 +20,7 @@ public struct Fitness: Sendable, Hashable {
   /// Whether a pin or a demotion has changed the priority. Trackers' weights can lead to the same number. The raw values
   /// are those of peers.proto.
   public enum Standing: UInt8, Sendable, Hashable {
-    /// A hello of version 0.11 does not say. ``Fitness/inferredStanding(healthyPriority:demotionStep:)`` replaces this.
-    case unreported = 0
-    case ordinary
+    case ordinary = 1
     case pinned
     /// The demotion is the node's only fault.
     case onlyDemoted
@@ -60,15 +58,6 @@ public struct Fitness: Sendable, Hashable {
   public var isPinned: Bool { standing == .pinned }
   public var isOnlyDemoted: Bool { standing == .onlyDemoted }
   public var isDemoted: Bool { standing == .onlyDemoted || standing == .demotedAndFaulty }
-
-  /// The most likely standing of a node that does not report one.
-  public func inferredStanding(healthyPriority: Priority, demotionStep: Int?) -> Standing {
-    if priority == Priority.pinned.rawValue, healthyPriority < .pinned { return .pinned }
-    guard let demotionStep, !isHealthy else { return .ordinary }
-    let demotedPriority = healthyPriority.demoted(by: demotionStep).rawValue
-    if priority == demotedPriority, !isLastResort { return .onlyDemoted }
-    return priority <= demotedPriority ? .demotedAndFaulty : .ordinary
-  }
 
   /// The fitness of a node that does not participate. Every node that does is better.
   public static let absent = Fitness(priority: 0, penalty: .max, failback: .never)

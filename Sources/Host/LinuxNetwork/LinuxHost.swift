@@ -20,7 +20,7 @@ import Synchronization
 public final class LinuxHost: @unchecked Sendable {
   /// The socket for requests about links, addresses, and routes.
   private let route: NetlinkSocket
-  /// The socket for notifications about links and addresses.
+  /// The socket for notifications about links, addresses, and default routes.
   private let changes: NetlinkSocket
   private let frameSender: SocketDescriptor
   /// The sockets that receive other hosts' ARP and neighbor advertisements, one for each address family.
@@ -80,7 +80,11 @@ public final class LinuxHost: @unchecked Sendable {
     envelopes = try EnvelopeSockets(for: .hellos, families: receivers.map(\.family))
     connectionSockets = try EnvelopeSockets(for: .connections, families: receivers.map(\.family))
     route = try NetlinkSocket(queueBytes: Self.requestQueueBytes)
-    changes = try NetlinkSocket(groups: NetlinkSocket.linksAndAddresses, queueBytes: Self.changeQueueBytes)
+    changes = try NetlinkSocket(
+      groups: NetlinkSocket.linksAndAddresses + NetlinkSocket.routesAndRules, queueBytes: Self.changeQueueBytes)
+    guard FilterProgram.withoutSpecificRoutes.attach(to: changes.descriptor) == 0 else {
+      throw HostNetworkFailure(.setSocketOption("SO_ATTACH_FILTER"), on: NetlinkSocket.subject, code: errno)
+    }
     try requirePermissionToChangeAddresses()
   }
 
@@ -241,12 +245,12 @@ extension LinuxHost {
     return found
   }
 
-  /// The descriptor that is readable when links or addresses have changed.
+  /// The descriptor that is readable when links, addresses, or default routes have changed.
   public var changeDescriptor: CInt { changes.descriptor }
 
   /// Reads the queued notifications.
-  /// - Returns: whether the last result of `interfaces()` may be out of date. Renewed leases and new statistics do not
-  ///   matter. Lost notifications do.
+  /// - Returns: whether the last result of `interfaces()` may be out of date, or a default route has changed. Renewed
+  ///   leases and new statistics do not matter. Lost notifications do.
   public func drainChanges() -> Bool {
     let known = knownInterfaces
     var isOutOfDate = known == nil
@@ -279,8 +283,18 @@ extension LinuxHost {
       let place = AddressPlacement(address: address.entry.address, interfaceIndex: address.interfaceIndex)
       let before = knownAddresses[place] ?? []
       return type == RTM_NEWADDR ? !before.contains(address.entry) : !before.isEmpty
+    case RTM_NEWROUTE, RTM_DELROUTE, RTM_NEWRULE, RTM_DELRULE: return true
     default: return false
     }
+  }
+
+  /// Asks for the route to a reserved address, which only a default route should cover. RFC 7600 §4.8, RFC 9637
+  public func interfaceToDistantHosts(_ family: IPFamily, from source: IPAddress?) throws(HostNetworkFailure) -> Int? {
+    guard let distant = IPAddress(family == .ipv4 ? "192.0.0.8" : "3fff:fff::8") else { return nil }
+    let interfaces: [UInt32] = try route.dump(RouteRequest.lookUp(distant, from: source)) { message in
+      NetlinkAttribute(RTA_OIF.rawValue, in: message, after: rtmsg.self)?.number(UInt32.self)
+    }
+    return interfaces.first.map(Int.init)
   }
 
   /// The number of packets, except multicast, that each interface has ever received, by the interface's index.
@@ -342,9 +356,6 @@ extension LinuxHost {
   /// - Returns: one result per placement, in order.
   public func remove(_ placements: [AddressPlacement]) -> [Result<Void, HostNetworkFailure>] {
     enablePromoteSecondaries(for: placements)
-    // An address of 0.11.6 would take the host's route to its network along, unless it gets today's flags first.
-    let inherited = placements.filter(networkRoutes.isInherited)
-    if !inherited.isEmpty { _ = route.exchange(additions(of: inherited, lease: .seconds(1))) }
     // In reverse order, because the first address is the network's primary one. Each time that the primary address is
     // removed, the kernel sets up all remaining ones again.
     let replies = route.exchange(placements.reversed().map { RouteRequest.remove($0) }).reversed()
@@ -357,7 +368,6 @@ extension LinuxHost {
   /// Changes routes in one exchange with the kernel.
   /// - Returns: an error for each route that could not be removed or installed. A missing route counts as removed.
   public func changeRoutes(removing old: [Route], installing new: [Route], lease: Duration?) -> [HostNetworkFailure] {
-    removeFormerVersions(of: old)
     let removals = old.reversed().map { RouteRequest.remove($0, on: interfaceIndex(of: $0)) }
     let additions = new.map { RouteRequest.add($0, on: interfaceIndex(of: $0), lifetime: lease) }
     let replies = route.exchange(removals + additions)
@@ -372,17 +382,6 @@ extension LinuxHost {
       record(.addRoute, route, reply)
     }
     return failures
-  }
-
-  /// Removes these routes as 0.11.6 has installed them: with the kernel's default metric for IPv6. With `lease: off`,
-  /// they never expire.
-  private func removeFormerVersions(of routes: [Route]) {
-    let removals = routes.filter { $0.destination.family == .ipv6 && $0.metric == 0 }.map { current in
-      var former = current
-      former.metric = 1024
-      return RouteRequest.remove(former, on: interfaceIndex(of: former))
-    }
-    if !removals.isEmpty { _ = route.exchange(removals) }
   }
 
   /// The replies to a removal that show that the route does not exist. With the last three, it cannot exist: its

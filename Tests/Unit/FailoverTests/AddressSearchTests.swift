@@ -12,8 +12,8 @@ struct AddressSearchTests {
 
   private func mac(_ last: UInt8) throws -> MACAddress { try #require(MACAddress(bytes: [2, 0, 0, 0, 0, last])) }
 
-  private func searches(except known: Set<IPAddress> = []) throws -> [AddressSearch] {
-    let own = try #require(InterfaceAddress(address: router.families[0].localAddress, prefixLength: 24))
+  private func searches(except known: Set<IPAddress> = [], ownPrefix: UInt8 = 24) throws -> [AddressSearch] {
+    let own = try #require(InterfaceAddress(address: router.families[0].localAddress, prefixLength: .init(ownPrefix)))
     let interface = NetworkInterface(
       index: 2, name: "eth0", hardwareAddress: try mac(1), isUp: true,
       addresses: [HeldAddress(address: own, isOurs: false)])
@@ -42,5 +42,18 @@ struct AddressSearchTests {
     #expect(search.conflicts(replies: replies) == [])
     replies[new]?.insert(printer)
     #expect(search.conflicts(replies: replies).map(\.host) == [printer])
+  }
+
+  @Test("A gateway that answers every probe does not count for a /32 either")
+  func singleAddress() throws {
+    let router = configuration(addresses: ["10.0.0.93/32"])
+    let interface = try #require(try searches(ownPrefix: 32).first?.interface)
+    let search = try #require(AddressSearch.all(for: [router], except: [], on: [interface]).first)
+    let gateway = try mac(3)
+    var replies = Dictionary(uniqueKeysWithValues: search.probes.map { ($0.address, Set([gateway])) })
+    for peer in router.families[0].peers { replies[peer.address] = nil }
+    #expect(search.conflicts(replies: replies) == [])
+    replies[new]?.insert(try mac(4))
+    #expect(search.conflicts(replies: replies).count == 1)
   }
 }

@@ -66,7 +66,7 @@ struct ChannelTests {
         case .sockets(.send): others["advertisements", default: 0] += 1
         case .sockets(.probe): others["probes", default: 0] += 1
         case .kernel(.announce): others["announcements", default: 0] += 1
-        case .kernel(.want), .kernel(.countTraffic): break
+        case .kernel(.want), .kernel(.countTraffic), .kernel(.lookUpRoutes): break
         default: Issue.record("host \(host): \(directive)")
         }
       }

@@ -19,7 +19,6 @@ struct RouterMembersTests {
     var report = Hello.RouterReport(
       vrid: vrid(12), fitness: Fitness(priority: 150, penalty: 50), healthyPriority: priority(200), interval: every(30))
     report.isHolder = true
-    report.fitness.standing = .unreported
     var hello = Hello(routers: [report])
     hello.linkLocal = ip("fe80::1")
     for envelope in sender.envelopes(with: hello, to: 0, at: now) {
@@ -31,16 +30,6 @@ struct RouterMembersTests {
     let origin = RouterMembers.Origin(member: receiver[0], time: now, hearing: .members)
     _ = members.record(report, from: origin, in: file, isLeaving: false, at: now)
     return members
-  }
-
-  @Test(
-    "A holder that reports no standing counts as demoted only if demotions are configured, and it has lost a whole step",
-    arguments: [(nil, false), (50, true), (51, false)] as [(Int?, Bool)])
-  func holderDemotion(step: Int?, isDemoted: Bool) throws {
-    var file = ChannelHarness.file(of: 2)
-    file.demotionStep = step
-    let members = try membersAfterHello(in: file)
-    #expect(members.isHolderDemoted(at: Self.pair.now) == isDemoted)
   }
 
   @Test(

@@ -109,7 +109,7 @@ extension [Directive] {
     filter { directive in
       switch directive {
       case .sockets(.sendEnvelopes), .kernel(.want), .sockets(.listen), .sockets(.probe), .daemon(.remember),
-        .kernel(.countTraffic), .connections:
+        .kernel(.countTraffic), .kernel(.lookUpRoutes), .connections:
         false
       default: true
       }

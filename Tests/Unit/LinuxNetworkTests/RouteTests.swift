@@ -27,13 +27,6 @@ struct RouteTests {
     return network
   }
 
-  /// Installs an address as 0.11.6 did, with the kernel's route to its network.
-  private func installTheOldWay(_ place: AddressPlacement, lease: Duration?) throws {
-    let lifetime = lease.map { "\($0.components.seconds)" } ?? "forever"
-    try host.namespace.ip(
-      "address add \(place.address) dev public0 nodad metric 112112 valid_lft \(lifetime) preferred_lft 0")
-  }
-
   private func defaultRoute(metric: Int = 0) -> Route {
     var route = Route(to: withPrefix("::/0"))
     route.gateway = ip("fe80::1")
@@ -86,27 +79,6 @@ struct RouteTests {
     #expect(try networkRoutes().contains("metric 112112 expires"))
   }
 
-  @Test("Addresses of 0.11.6 stay reachable, and leave no route behind", arguments: leases)
-  func upgrade(lease: Duration?) throws {
-    for place in [first, second] { try installTheOldWay(place, lease: lease) }
-    let network = try restarted()
-    #expect(network.renew([first, second], lease: lease).failures == [])
-    #expect(try host.namespace.ip("route get 2001:db8:5::77").contains("dev public0"))
-    #expect(network.remove([first, second]).failures == [])
-    #expect(try networkRoutes() == "")
-  }
-
-  @Test("The host's route stays when a leased address of 0.11.6 is removed", arguments: [false, true])
-  func upgradeBesideHostRoute(isRenewed: Bool) throws {
-    try host.namespace.ip("route add 2001:db8:5::/64 dev public0")
-    let before = try networkRoutes()
-    try installTheOldWay(first, lease: .seconds(60))
-    let network = try restarted()
-    if isRenewed { #expect(network.renew([first], lease: .seconds(60)).failures == []) }
-    #expect(network.remove([first]).failures == [])
-    #expect(try networkRoutes() == before)
-  }
-
   @Test("An IPv6 route is separate from the host's, and keeps its source", arguments: ["fe80::1", "fe80::2"])
   func besideDefaultRoute(hostGateway: String) throws {
     try host.namespace.ip("-6 route add default via \(hostGateway) dev public0 expires 1800")
@@ -132,13 +104,5 @@ struct RouteTests {
     #expect(try host.namespace.ip("-6 route show default").contains("metric 2000 "))
     let shown = try host.namespace.ip("-4 route show")
     #expect(shown.contains("198.51.100.0/24") && !shown.contains("metric"), "\(shown)")
-  }
-
-  @Test("A route of 0.11.6 is removed with its successor")
-  func formerRoute() throws {
-    try host.namespace.ip("-6 route add default via fe80::1 dev public0 proto 112")
-    #expect(host.network.changeRoutes(removing: [], installing: [defaultRoute()], lease: nil).isEmpty)
-    #expect(host.network.changeRoutes(removing: [defaultRoute()], installing: [], lease: nil).isEmpty)
-    #expect(try host.namespace.ip("-6 route show default") == "")
   }
 }

@@ -16,4 +16,11 @@ struct RestartsTests {
     for second in seconds { restarts.record(at: Instant(sinceBoot: .seconds(second))) }
     #expect(restarts.isCrashLoop(at: Instant(sinceBoot: .seconds(now))) == isLoop)
   }
+
+  @Test(arguments: [([5], 6, false), ([5, 20], 21, true), ([5, 20], 64, true), ([5, 20], 65, false)])
+  func repeated(seconds: [Int], now: Int, areRepeated: Bool) {
+    var restarts = Restarts()
+    for second in seconds { restarts.record(at: Instant(sinceBoot: .seconds(second))) }
+    #expect(restarts.areRepeated(at: Instant(sinceBoot: .seconds(now))) == areRepeated)
+  }
 }

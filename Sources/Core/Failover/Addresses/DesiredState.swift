@@ -13,6 +13,8 @@ public struct DesiredState: Sendable, Hashable {
   /// All virtual addresses and routes of the cluster file. If an earlier vipd has left one behind, it is removed.
   public var fileAddresses: Set<IPAddress> = []
   public var fileRoutes: [Route] = []
+  /// Static addresses to remove, because another node now holds them as virtual ones.
+  public var supersededCopies: [AddressPlacement] = []
 
   public init() {}
 

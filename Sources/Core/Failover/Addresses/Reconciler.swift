@@ -82,6 +82,10 @@ public struct Reconciler: Sendable {
     var report = KernelReport(number: desired.number)
     let places = Set(desired.holdings.lazy.flatMap(\.places))
     let sourceRepairs = removeAddresses(except: places, fileAddresses: desired.fileAddresses, on: &kernel, &report)
+    for copy in desired.supersededCopies where present[copy]?.held.isOurs == false {
+      remove([copy], on: &kernel, &report)
+      present.forgetCopy(at: copy)
+    }
     installAddresses(of: desired, sourceRepairs: Set(sourceRepairs), on: &kernel, &report)
     reconcileRoutes(desired, on: &kernel, &report)
     recordResult(of: desired, places: places, &report)

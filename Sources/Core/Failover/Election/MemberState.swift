@@ -24,8 +24,9 @@ public struct MemberState: Sendable {
   /// Whether this node's configuration lists the member in the virtual router. A member that was recently removed may
   /// still be sending hellos.
   public var isConfigured = true
-  /// Whether this node's configuration and the member's agree on the member's priority. Nothing else is compared.
-  public var agreesOnPriority = true
+  /// Whether the member's configuration differs from this node's in a way that stops its failback: it gives the member
+  /// another priority, or it has only a part of the addresses.
+  public var hasOtherFile: Bool = false
 
   public init(
     node: String, address: IPAddress, report: Hello.RouterReport, time: Instant, since: Instant, confirmedAt: Instant?
@@ -94,7 +95,7 @@ public struct MemberState: Sendable {
   /// pinned or owns the addresses. Otherwise the addresses could move several times while a new configuration is rolled out.
   var candidate: Candidate {
     var fitness = report.fitness
-    if !agreesOnPriority, fitness.priority < Priority.pinned.rawValue { fitness.failback = .never }
+    if hasOtherFile, fitness.priority < Priority.pinned.rawValue { fitness.failback = .never }
     return Candidate(address: address, fitness: fitness)
   }
 }

@@ -82,7 +82,7 @@ extension Succession {
       let digest = AddressDigest(member.address)
       if !member.receivesThisNode {
         obstacles[digest] = .oneWayLink
-      } else if !member.agreesOnPriority, obstacles[digest] == .noFailback, member.report.fitness.failback != .never {
+      } else if member.hasOtherFile, obstacles[digest] == .noFailback, member.report.fitness.failback != .never {
         obstacles[digest] = .otherFile
       }
     }

@@ -17,6 +17,9 @@
 // the same tracker is down here, so other tolerated failures do not count, on either side. Nodes with different
 // trackers may check one backend under different names, so they count every failed run.
 //
+// A Swarm's quorum is compared too. A rival that still waits out its grace period shares a lost quorum, but no other
+// failure. It responds without waiting for that check, which hangs during a leader election.
+//
 // There is no comparison if a failed tracker is not polled, or if a rival does not report raw results.
 
 import NetworkTypes
@@ -102,7 +105,7 @@ struct CheckComparison: Sendable {
       // Wait only `recheckMargin` for this node's check: a recovered service replies by then, and a hung one would
       // delay the failover by another full timeout.
       if current.isOwnFailureNew { end = min(end, now + Timing.recheckMargin) }
-      if own.isFresh(since: current.begin) { end = now }
+      if own.isFresh(since: current.begin), own.lostQuorumPolls.allSatisfy({ $0 >= current.begin }) { end = now }
     }
     round?.deadline = now < end ? end : nil
   }
@@ -133,7 +136,11 @@ struct RawHealth: Sendable {
   private(set) var timeout = Duration.zero
   /// Nil if no tracker is polled.
   private(set) var toleratedFailures: ToleratedFailures?
-  /// The polled trackers, sorted by name.
+  /// The sum of the weights of the trackers that are up, but doubt their Swarm's quorum.
+  private(set) var quorumDoubt: UInt32 = 0
+  /// For each tracker that is down for a lost quorum, when its latest run began.
+  private(set) var lostQuorumPolls: [Instant] = []
+  /// The polled trackers that do not ask for a quorum, sorted by name.
   private var polled: [PolledTracker] = []
   private var oldestPoll: Instant?
 
@@ -152,9 +159,15 @@ struct RawHealth: Sendable {
       penalty += UInt32(clamping: hasPassed ? -(result.weight ?? 0) : abs(tracked.weight))
       if !result.isUp { failures += 1 }
       guard let poll = result.poll else { continue }
-      polled.append(PolledTracker(tracked: tracked, isUp: result.isUp, hasPassed: hasPassed))
-      oldestPoll = earliest(oldestPoll, poll.begin)
       if !result.isUp { timeout = max(timeout, poll.timeout) }
+      if poll.quorum == nil {
+        polled.append(PolledTracker(tracked: tracked, isUp: result.isUp, hasPassed: hasPassed))
+        oldestPoll = earliest(oldestPoll, poll.begin)
+      } else if !result.isUp {
+        lostQuorumPolls.append(poll.begin)
+      } else if poll.quorum == .doubtful {
+        quorumDoubt += UInt32(clamping: abs(tracked.weight))
+      }
     }
     guard !polled.isEmpty else { return }
     polled.sort { $0.tracked.tracker < $1.tracked.tracker }
@@ -162,7 +175,7 @@ struct RawHealth: Sendable {
     toleratedFailures = ToleratedFailures(at: tolerated, among: polled.map(\.tracked))
   }
 
-  var areAllFailuresPolled: Bool { failures > 0 && failures == polled.count { !$0.isUp } }
+  var areAllFailuresPolled: Bool { failures > 0 && failures == polled.count { !$0.isUp } + lostQuorumPolls.count }
 
   func isWorse(than member: Hello.RouterReport) -> Bool {
     guard let penalties = penalties(comparedWith: member) else { return false }
@@ -178,6 +191,7 @@ struct RawHealth: Sendable {
   private func penalties(comparedWith member: Hello.RouterReport) -> (own: Int, theirs: Int)? {
     guard let theirPenalty = member.rawPenalty else { return nil }
     var penalties = (own: Int(penalty), theirs: Int(theirPenalty))
+    if !lostQuorumPolls.isEmpty { penalties.theirs += Int(member.quorumDoubt) }
     if let own = toleratedFailures, let theirs = member.toleratedFailures, own.trackersDigest == theirs.trackersDigest {
       penalties.own -= unrelatedWeight(in: own)
       penalties.theirs -= unrelatedWeight(in: theirs)

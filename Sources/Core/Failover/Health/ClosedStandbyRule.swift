@@ -44,7 +44,7 @@ public struct ClosedStandbyRule: Sendable {
 
   var isConfirming: Bool { confirmations.isPending }
 
-  /// Records `vipctl resume` on a node that is not drained.
+  /// Records `vipctl resume --force`.
   mutating func overrule() { settled = doubtful }
 
   /// Returns the changes that this node must make now.

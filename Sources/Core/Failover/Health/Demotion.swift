@@ -33,8 +33,13 @@ public struct Demotion: Codable, Sendable, Hashable {
   /// What is left when ``DemotionExpiry`` ends this demotion; nil if the open port has shown a repair.
   public var afterExpiry: Demotion? { kind == .unreachableHolder ? Demotion(.expired, cause: cause) : nil }
 
-  /// The end of a drain must not send the addresses to a port that is still closed.
-  public func endsWithResume(ofDrainedNode isDrained: Bool) -> Bool { !isDrained || kind != .closedStandby }
+  /// The demotion of a standby to whose port, such as `port 443`, no other node can connect.
+  public static func closedStandby(port: String) -> Demotion {
+    Demotion(.closedStandby, cause: "no other node can connect to \(port) there")
+  }
+
+  /// A routine `vipctl resume` must not send the addresses to a port that is still closed. Only `--force` does.
+  public var endsWithResume: Bool { kind != .closedStandby }
 
   /// Whether the node still has the role for which the demotion was decided.
   func applies(toHolder isHolder: Bool) -> Bool {

@@ -46,7 +46,7 @@ public struct DemotionPolicy: Sendable {
   /// Whether a change is being confirmed. The caller must then evaluate several times a second.
   public var isConfirming: Bool { rule.isConfirming || standbyRule.isConfirming }
 
-  /// Records `vipctl resume` on a node that is not drained. A port that looks closed now no longer demotes it.
+  /// Records `vipctl resume --force`. A port that looks closed now no longer demotes it.
   public mutating func overruleClosedPorts() { standbyRule.overrule() }
 
   /// Returns what the node must do now, in order.

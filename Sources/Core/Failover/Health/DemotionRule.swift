@@ -33,6 +33,8 @@ public struct DemotionRule: Sendable {
     /// For how long the holder has had the addresses.
     public var tenure: Duration
     public var isDemoted = false
+    /// Whether the holder was demoted as a closed standby. Only the holder knows that.
+    public var wasClosedStandby: Bool = false
     public var isAddressOwner = false
     public var followsPrimary = false
     public var hasFailedCheck = false
@@ -125,6 +127,8 @@ public struct DemotionRule: Sendable {
     let hasEqualStandby = evidence.standbys.contains { evidence.openNodes.contains($0.name) && !$0.isLessHealthy }
     if evidence.hasFailedCheck, !hasEqualStandby { return .withheld(.failedCheck) }
     if evidence.areHooksUnfinished { return .withheld(.unfinishedHook) }
+    // This only confirms a demotion, and a node whose port is closed may be unable to find an open standby.
+    if evidence.wasClosedStandby { return .change(.demote) }
     guard evidence.wasEverReached else { return .withheld(.neverReached) }
     return evidence.hasOpenStandby ? .change(.demote) : .withheld(.noOpenStandby)
   }

@@ -24,14 +24,17 @@ public struct Participation: Sendable {
   private(set) var deadline: Instant?
   /// The trackers that have failed during the ``TakeoverGrace``, and do not count yet.
   public private(set) var ignoredTrackers: [String] = []
-  /// This node's demotion, which may have expired; nil if nothing is left of one.
-  public internal(set) var lastDemotion: Demotion?
+  /// This node's demotion, which may have expired or may rest; nil if nothing is left of one.
+  public private(set) var lastDemotion: Demotion?
   /// Whether an unforced drain is this node's only fault: its checks all pass, and it is not demoted.
   private(set) var isOnlyDrained = false
   /// The priority that results from the trackers alone.
   private var trackerHealth: EffectivePriority
   /// The failed trackers that ``health`` includes.
   private var countedFailures: [String] = []
+  private var isHolder: Bool = false
+  /// Whether this closed standby has been unreachable as the holder too. Its demotion then no longer rests.
+  private var isClosureConfirmed: Bool = false
   private var pin: Pin?
   private var grace = TakeoverGrace()
 
@@ -50,7 +53,7 @@ public struct Participation: Sendable {
     /// See ``Fitness/isEligible``.
     var isEligible: Bool
     /// False if a member does not receive this node's packets. After a failback to this node, that member would hear no
-    /// holder, and take over again.
+    /// holder, and take over again. Also false while the host lacks its default route.
     var mayFailBack: Bool
     /// Whether no other host was heard since the link came up, so the switch port may still block. See
     /// ``PortProbation``.
@@ -72,14 +75,26 @@ public struct Participation: Sendable {
 
   public var isPinned: Bool { pin != nil }
   /// Why this node ranks behind the healthy nodes although its checks may pass; nil if it is not demoted.
-  public var demotion: Demotion? { isRepairUnproven ? nil : lastDemotion }
+  public var demotion: Demotion? { isRepairUnproven || isDemotionResting ? nil : lastDemotion }
   /// Whether a demotion has expired without a sign of a repair. This node then does not fail back.
   public var isRepairUnproven: Bool { lastDemotion?.kind == .expired }
+
+  private var isClosedHolder: Bool { isHolder && lastDemotion?.kind == .closedStandby }
+  /// A closed standby may serve only the virtual address. So while it is the holder, its demotion rests until a test of
+  /// that address confirms or ends it. Otherwise it would yield to any node at once.
+  private var isDemotionResting: Bool { isClosedHolder && !isClosureConfirmed }
+
+  /// A closed standby's demotion keeps its kind when it is confirmed, so that an open port still ends it at once.
+  mutating func setDemotion(_ new: Demotion?) {
+    isClosureConfirmed = isClosedHolder && new != nil
+    if !isClosureConfirmed { lastDemotion = new }
+  }
 
   /// Recomputes ``fitness``, ``priority``, ``blocker``, and ``deadline`` from the current inputs.
   mutating func assess(
     _ configuration: VirtualRouterConfiguration, _ node: NodeConditions, _ situation: Situation, at now: Instant
   ) {
+    isHolder = situation.isHolder
     // As the holder, the node is tested again.
     if situation.isHolder, isRepairUnproven { lastDemotion = nil }
     updateProbation(configuration, situation, at: now)

@@ -24,12 +24,17 @@ public struct PersistedState: Encodable, Sendable, Hashable {
   public var pinned: Set<VRID>?
   /// The virtual routers in which this node is demoted. A boot ends the demotions.
   public var demotions: [VRID: Demotion]?
+  /// The uplinks on which the host has had a default route since its boot.
+  public var uplinks: Set<Uplink>?
+  /// See ``NewAddresses``.
+  public var heldAddresses: Set<IPAddress>?
+  public var staticCopies: Set<IPAddress>?
 
   /// The keys in the state file, which never change.
   public enum CodingKeys: String, CodingKey {
     case vipds, others, isComplete
     case pinned = "chosen"
-    case demotions
+    case demotions, uplinks, heldAddresses, staticCopies
   }
 
   public init() {}
@@ -73,6 +78,18 @@ struct Persistence: Sendable {
   mutating func remember(demotions: [VRID: Demotion]) {
     guard demotions != value.demotions ?? [:] else { return }
     change { $0.demotions = demotions }
+  }
+
+  mutating func remember(_ addresses: NewAddresses) {
+    guard addresses.held != value.heldAddresses ?? [] || addresses.staticCopies != value.staticCopies ?? [] else {
+      return
+    }
+    change { ($0.heldAddresses, $0.staticCopies) = (addresses.held, addresses.staticCopies) }
+  }
+
+  mutating func remember(uplinks: Set<Uplink>) {
+    guard uplinks != value.uplinks ?? [] else { return }
+    change { $0.uplinks = uplinks }
   }
 
   /// Finds the members that may run another VRRP implementation.

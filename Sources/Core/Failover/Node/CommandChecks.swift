@@ -172,6 +172,11 @@ public struct CommandChecks {
       return HandoverRefusal(
         message: "\(warning), because \(port) is closed on \(successor) (\(remedy))",
         awaitedCondition: "\(port) is open on \(successor)")
+    case .lostRoute(let gap):
+      let remedy: String = "restore it; if it is gone on purpose, run `vipctl resume --force` on \(successor)\(detour)"
+      return HandoverRefusal(
+        message: "\(warning), because it has lost its default route (\(remedy))",
+        awaitedCondition: gap == .brief ? "\(successor) has its default route again" : nil)
     case .noIPContact(let cause) where hasThirdLiveNode:
       return HandoverRefusal(
         message: "\(warning), because \(cause) (repair \(successor)\(detour))", awaitedCondition: nil)

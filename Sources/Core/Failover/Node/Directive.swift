@@ -41,6 +41,8 @@ public enum KernelDirective: Sendable, Hashable {
   case join(Set<GroupMembership>, sampled: Set<GroupMembership>)
   /// Read how many packets each interface has received.
   case countTraffic
+  /// Ask the kernel for the route to a distant client.
+  case lookUpRoutes([RouteQuery])
 }
 
 /// A change that concerns only `connections: keep`.
@@ -60,8 +62,8 @@ public indirect enum DaemonDirective: Sendable, Hashable {
   /// Persist this state for the next start of vipd.
   case remember(PersistedState)
   case drainEnded
-  /// A member has appeared, or its status has changed.
-  case membersChanged
+  /// A member has appeared, its status has changed, or a default route has gone or returned.
+  case statusChanged
 
   /// Report a role change, without running hooks. `cause` says why the addresses moved, in the words of the history. It
   /// is nil if nothing has moved, or if this node does not know why.
@@ -80,7 +82,7 @@ public indirect enum DaemonDirective: Sendable, Hashable {
   public var canWait: Bool {
     switch self {
     case .transition, .follow, .moved, .repeatHooks, .log, .publish: true
-    case .recheck, .remember, .drainEnded, .membersChanged: false
+    case .recheck, .remember, .drainEnded, .statusChanged: false
     }
   }
 }

@@ -10,6 +10,8 @@ public struct HandoverRisks: Sendable, Equatable {
     case unsurveyedPort(String)
     /// No IP packets pass between the standby and the holder. The value is what the status says about that.
     case noIPContact(String)
+    /// The standby lacks a default route that it has had, and the holder has not lost its own.
+    case lostRoute(RouteGap)
   }
 
   /// The evidence that clients may depend on this node, even while it holds no address.
@@ -47,6 +49,6 @@ public struct HandoverRisks: Sendable, Equatable {
 public struct HandoverRefusal: Sendable, Equatable {
   /// The cause and the remedy, for the admin.
   public let message: String
-  /// What the next survey may show, which would end the refusal: `port 443 is open on web2`. Nil if waiting does not help.
+  /// What the next report may show, which would end the refusal: `port 443 is open on web2`. Nil if waiting does not help.
   public let awaitedCondition: String?
 }

@@ -12,6 +12,8 @@ public struct MoveForecast {
     case handover(String, from: String, to: String, isForFault: Bool = false)
     /// The holder runs another VRRP daemon, and so its health is unknown.
     case possible(String, from: String)
+    /// The holder cannot apply the change in place, as for another `interface`.
+    case restart(String, on: String)
     /// No node would hold the addresses.
     case loss(String, from: String)
 
@@ -22,6 +24,7 @@ public struct MoveForecast {
       case .handover(let router, let holder, let next, let isForFault):
         "\(router) would move from \(holder) to \(next)" + (isForFault ? ", if the checks pass there" : "")
       case .possible(let router, let holder): "\(router) may move from \(holder), whose state is unknown"
+      case .restart(let router, let holder): "\(router) would move from \(holder), which must rejoin its election"
       case .loss(let router, let holder): "\(router) would leave \(holder), and no node is ready to take it"
       }
     }
@@ -78,14 +81,15 @@ public struct MoveForecast {
     if let name = candidates.first(where: { $0.value == next })?.key {
       return .handover(new.name, from: holder, to: name, isForFault: holder == node.conditions.name && !own.isHealthy)
     }
-    return held.participates ? nil : .loss(new.name, from: holder)
+    guard held.participates else { return .loss(new.name, from: holder) }
+    return new.canReconfigureInPlace(from: router.configuration) ? nil : .restart(new.name, on: holder)
   }
 
   private func ownFitness(under new: VirtualRouterConfiguration, now present: Fitness) -> Fitness {
     var health = EffectivePriority(
       of: new, trackers: trackers.mapValues(\.isUp), dynamicWeights: trackers.compactMapValues(\.weight))
     guard health.blocker == nil else { return .absent }
-    if present.isPinned || present.isLastResort { return present }
+    if present.isPinned || present.isLastResort || node.conditions.drain != nil { return present }
     if present.isDemoted, let step = new.demotionStep { health.demote(by: step) }
     return Fitness(health.priority, of: new.healthyPriority, failback: new.finalFailback)
   }

@@ -19,8 +19,10 @@ public struct Node: Sendable {
   public private(set) var members: Members
   public private(set) var reception = Reception()
   public private(set) var claims = AddressClaims()
+  public private(set) var newAddresses: NewAddresses
   private(set) var leases = Leases()
   private var networks = NetworkWatch()
+  private var routes: DefaultRouteWatch
   private var hellos = HelloSchedule()
   private var persistence: Persistence
   private var outbox = Outbox()
@@ -40,6 +42,8 @@ public struct Node: Sendable {
     let conditions = NodeConditions(name: name)
     self.conditions = conditions
     self.persistence = Persistence(persistedState)
+    newAddresses = NewAddresses(persistedState)
+    routes = DefaultRouteWatch(known: persistedState.uplinks ?? [])
     members = Members(keys: keys, incarnation: seed)
     routers = Routers(configurations.map { RouterController($0, conditions, since: Instant(sinceBoot: .zero)) })
   }
@@ -65,6 +69,9 @@ public struct Node: Sendable {
     case .envelope(let envelope): receive(envelope, at: now)
     case .frame(let frame): receive(frame, at: now)
     case .traffic(let counters): networks.count(counters, at: now)
+    case .defaultRoutes(let answers):
+      routes.record(answers, for: routers, on: host, at: now)
+      publishRouteGaps(at: now)
     case .interfaces(let interfaces): updateInterfaces(interfaces, at: now)
 
     case .tracker(let name, let result):
@@ -73,6 +80,9 @@ public struct Node: Sendable {
     // Ignore a reload while vipd is stopping. If it removed the successor, the handover would end too early.
     case .reconfigure(let configurations, let trackers):
       if conditions.isStarted { apply(configurations, trackers, at: now) }
+    case .cede(let addresses):
+      newAddresses.cede(addresses)
+      persistence.remember(newAddresses)
     case .drain(let drain):
       conditions.drain = drain
       // Only a resume clears pins here. A drain may fail, so it keeps the pin until the addresses have moved.
@@ -81,6 +91,10 @@ public struct Node: Sendable {
     case .drainFailed(let earlier):
       conditions.drain = earlier
       updateNodeEnvironment(at: now)
+    case .overrule:
+      routes.forgetLosses()
+      publishRouteGaps(at: now)
+      for index in routers.indices { pass(.demotion(nil), to: index, at: now) }
     case .demotion(let demotion, let vrid):
       if let index = routers.index(of: vrid) { pass(.demotion(demotion), to: index, at: now) }
     case .move(let vrids, let node):
@@ -115,9 +129,8 @@ public struct Node: Sendable {
 
   /// When ``NodeEvent/deadline`` is due.
   public var nextDeadline: Instant? {
-    earliest(
-      routers.deadline, hellos.deadline, leases.deadline, claims.nextDeadline, reception.deadline, conditions.drain?.end
-    )
+    let rare: Instant? = earliest(conditions.drain?.end, routes.deadline)
+    return earliest(routers.deadline, hellos.deadline, leases.deadline, claims.nextDeadline, reception.deadline, rare)
   }
 
   /// Whether nothing is left to do after ``NodeEvent/stop``.
@@ -166,6 +179,7 @@ public struct Node: Sendable {
     host.update(to: interfaces)
     let resolved = host.resolveConfigurations(configurations, virtual: [])
     conditions.isStarted = true
+    conditions.routeGaps = routes.gaps
     reception.setFilter(for: resolved, &outbox)
     setUp(Routers().matching(resolved, conditions, at: now), isStart: true, at: now)
     for text in host.leftovers(besides: routers.virtualAddresses) { outbox.log(.warning, text) }
@@ -235,6 +249,7 @@ public struct Node: Sendable {
       updated[index].handle(.setup(setup, nodeEnvironment(of: setup, isWaiting: isWaiting)), &outbox, at: now)
     }
     routers = Routers(updated)
+    newAddresses.read(fileAddresses: routers.virtualAddresses)
   }
 
   private mutating func findMembers(of setups: [RouterSetup], at now: Instant) {
@@ -256,7 +271,7 @@ public struct Node: Sendable {
   }
 
   /// Reacts to a possible change of the kernel's addresses: sends the desired state again, warns about virtual
-  /// addresses that vipd did not install, and updates the addresses that are watched for conflicts.
+  /// addresses that vipd did not install, updates the addresses that are watched for conflicts, and looks up the routes.
   private mutating func recheckAddresses(at now: Instant) {
     outbox.request(.desiredState)
     let unmanaged = routers.flatMap { router in
@@ -264,6 +279,20 @@ public struct Node: Sendable {
     }
     for problem in unmanaged { outbox.logOccasionally(problem.sentence, at: now) }
     claims.watch(routers, members, host, &outbox, at: now)
+    lookUpRoutes(at: now)
+  }
+
+  private mutating func lookUpRoutes(at now: Instant) {
+    routes.lookUp(for: routers, on: host, &outbox, at: now)
+    publishRouteGaps(at: now)
+  }
+
+  private mutating func publishRouteGaps(at now: Instant) {
+    persistence.remember(uplinks: routes.known)
+    guard conditions.routeGaps != routes.gaps else { return }
+    conditions.routeGaps = routes.gaps
+    updateNodeEnvironment(at: now)
+    outbox.add(.daemon(.statusChanged))
   }
 
   private mutating func receive(_ report: KernelReport, at now: Instant) {
@@ -341,6 +370,7 @@ public struct Node: Sendable {
     if leases.handleDeadline(at: now) { outbox.request(.desiredState) }
     if leases.areStalled != wereStalled { updateNodeEnvironment(at: now) }
     reception.retry(&outbox, at: now)
+    if routes.deadline.isDue(at: now) { lookUpRoutes(at: now) }
     if let due = claims.nextDeadline, due <= now { claims.handleDeadline(routers, members, host, &outbox, at: now) }
   }
 
@@ -491,6 +521,8 @@ public struct Node: Sendable {
     probe(members.claimDueProbes(at: now))
     let arePeersNew = persistence.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
     if networks.needsCounters(at: now) { outbox.add(.kernel(.countTraffic)) }
+    if newAddresses.update(routers, on: host, &outbox, at: now) { persistence.remember(newAddresses) }
+    if routes.isLookupDue(at: now) { lookUpRoutes(at: now) }
     if arePeersNew { updateNodeEnvironment(at: now) }
     for index in routers.indices { pass(.tick(members), to: index, at: now) }
   }
@@ -525,13 +557,14 @@ public struct Node: Sendable {
     let forcesRenewal = outbox.take(.fullLeases)
     let isRenewalDue = isRenewal && leases.mayRenew(at: now)
     guard isNew || forcesRenewal || isRenewalDue else { return }
-    let desired = leases.nextDesiredState(of: routers, renewsNow: forcesRenewal, at: now)
+    var desired = leases.nextDesiredState(of: routers, renewsNow: forcesRenewal, at: now)
+    desired.supersededCopies = newAddresses.supersededCopies
     outbox.add(.kernel(.want(desired)))
   }
 
   private mutating func publishMembers(at now: Instant) {
     let changes = members.takeChanges(at: now)
-    if changes.isStatusNew { outbox.add(.daemon(.membersChanged)) }
+    if changes.isStatusNew { outbox.add(.daemon(.statusChanged)) }
     // Update the filter before this event's envelopes are sent, so that the kernel does not drop the responses.
     if let filter = changes.filter { outbox.addFirst(.sockets(.listen(filter, members.ports))) }
     guard changes.isChannelNew else { return }

@@ -18,6 +18,8 @@ public struct NodeConditions: Sendable {
   /// The trackers whose service a takeover script may be restarting now, each with that script's timeout. All virtual
   /// routers that use such a tracker get the same ``TakeoverGrace``, so that they stay on the same node.
   var takeoverScripts: [String: Duration] = [:]
+  /// The default routes that the host has had since its boot, and lacks now.
+  var routeGaps: [Uplink: RouteGap] = [:]
 
   mutating func record(_ results: [String: TrackerResult]) { trackers.merge(results) { _, new in new } }
 
@@ -65,14 +67,20 @@ public struct TrackerResult: Sendable, Hashable {
   /// The latest run of a polled check; nil for the kinds that watch a process, a container, a file, or a link.
   public var poll: Poll?
 
-  /// One run of a script, HTTP, or TCP check, before `rise` and `fall` are applied.
+  /// What a check has found out about a Swarm's quorum.
+  public enum Quorum: Sendable { case certain, doubtful }
+
+  /// One run of a script, HTTP, TCP, or Swarm check, before `rise` and `fall` are applied.
   public struct Poll: Sendable, Hashable {
     public var hasPassed: Bool
     public var begin: Instant
     /// The time limit of each run.
     public var timeout: Duration
+    /// Nil unless the check asks for a Swarm's quorum.
+    public var quorum: Quorum?
 
-    public init(hasPassed: Bool, begin: Instant, timeout: Duration) {
+    public init(hasPassed: Bool, begin: Instant, timeout: Duration, quorum: Quorum? = nil) {
+      self.quorum = quorum
       self.hasPassed = hasPassed
       self.begin = begin
       self.timeout = timeout

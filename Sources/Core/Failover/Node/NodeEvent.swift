@@ -18,6 +18,8 @@ public enum NodeEvent: Sendable {
   case rejected(ReceivedDatagram)
   /// The number of packets that each interface has received: the answer to ``KernelDirective/countTraffic``.
   case traffic([Int: UInt64])
+  /// The answer to ``KernelDirective/lookUpRoutes(_:)``.
+  case defaultRoutes([Uplink: DefaultRoute])
   /// Another host's ARP message or neighbor advertisement about a watched address.
   case frame(ReceivedFrame)
   case envelope(ReceivedEnvelope)
@@ -25,16 +27,21 @@ public enum NodeEvent: Sendable {
   case status([UInt8])
   /// The key file was read again; nil if there is none.
   case keys(ClusterKeys?)
-  /// The kernel has reported its links and addresses. The reconciler has received the same report.
+  /// The kernel has reported its links and addresses. The reconciler has received the same report. A change of a
+  /// default route also causes this event.
   case interfaces([NetworkInterface])
   /// A tracker was checked for the first time or on request, or its result changed.
   case tracker(String, TrackerResult)
   /// The cluster file was read again. New trackers have already been checked.
   case reconfigure([VirtualRouterConfiguration], trackers: [String: TrackerResult] = [:])
+  /// These static addresses of this host have become virtual ones. It gives each up once the holder has it.
+  case cede(Set<IPAddress>)
   /// An admin drains this node, or wants it to participate like the others again (nil).
   case drain(Drain?)
   /// A drain has failed, so the previous drain state is restored. Unlike `vipctl resume`, this changes nothing else.
   case drainFailed(restoring: Drain?)
+  /// `vipctl resume --force`: an admin says that this node can serve, whatever the evidence is.
+  case overrule
   /// ``DemotionPolicy`` demotes this node in a virtual router, or ends the demotion (nil).
   case demotion(Demotion?, in: VRID)
   /// An admin wants these virtual routers on the node with this name.

@@ -15,6 +15,7 @@ struct AnnouncedState: Equatable {
   let succession: Succession
   let rawPenalty: UInt32
   let toleratedFailures: ToleratedFailures?
+  let quorumDoubt: UInt32
   let recheckRequest: UInt32
   let recheckResponses: [String: UInt32]
 
@@ -35,6 +36,7 @@ struct AnnouncedState: Equatable {
     succession = election.publishedSuccession(at: now)
     rawPenalty = health.comparison.own.penalty
     toleratedFailures = health.comparison.own.toleratedFailures
+    quorumDoubt = health.comparison.own.quorumDoubt
     recheckRequest = health.comparison.request
     recheckResponses = health.comparison.responses
   }

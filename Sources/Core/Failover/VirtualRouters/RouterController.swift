@@ -115,7 +115,7 @@ extension RouterController {
       }
 
     case .move(let node): health.move(to: node, inputs, &outbox, at: now)
-    case .resume: health.resume(inputs)
+    case .resume: health.resume()
     }
     return .conditions
   }

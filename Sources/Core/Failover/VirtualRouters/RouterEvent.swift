@@ -54,7 +54,7 @@ enum RouterEvent {
 
   /// `vipctl move` asks to pin the addresses to the node with this name.
   case move(to: String)
-  /// `vipctl resume` ends a pin and a demotion.
+  /// `vipctl resume` ends a pin, and any demotion but that of a closed standby.
   case resume
 }
 

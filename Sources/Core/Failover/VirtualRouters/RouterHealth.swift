@@ -38,7 +38,7 @@ struct RouterHealth: Sendable {
       blocker: hostBlocker(inputs, addresses, isHolder: isHolder, at: now),
       isHolder: isHolder || isResuming,
       isEligible: inputs.members.allNameThisNode(at: now),
-      mayFailBack: history.memberThatMissesThisNode(among: inputs.members, at: now) == nil,
+      mayFailBack: history.memberThatMissesThisNode(among: inputs.members, at: now) == nil && inputs.routeGaps.isEmpty,
       hasHeardNobody: inputs.nodeEnvironment.hasHeardNobody,
       awaitsHolderOnOwnNetwork: failbackProbation.waitEnd != nil,
       lacksFamily: inputs.binding.familyFailure != nil,
@@ -208,13 +208,13 @@ extension RouterHealth {
 extension RouterHealth {
   /// Restores the pin and the demotion from before a restart, and ends a demotion if `failover` was removed.
   mutating func adoptConfiguration(of setup: RouterSetup, at now: Instant) {
-    if let saved = setup.savedDemotion { participation.lastDemotion = saved }
-    if setup.configuration.demotionStep == nil { participation.lastDemotion = nil }
+    if let saved = setup.savedDemotion { participation.setDemotion(saved) }
+    if setup.configuration.demotionStep == nil { participation.setDemotion(nil) }
     if setup.hasLeasedAddresses, setup.wasPinned { participation.pin(until: now) }
   }
 
   mutating func setDemotion(_ demotion: Demotion?, _ outbox: inout Outbox) {
-    participation.lastDemotion = demotion
+    participation.setDemotion(demotion)
     outbox.request(.settings)
   }
 
@@ -235,12 +235,10 @@ extension RouterHealth {
     if isHolder, !member.report.isHolder, member.report.fitness.isPinned { unpin() }
   }
 
-  /// Handles `vipctl resume`, which ends a pin and a demotion.
-  mutating func resume(_ inputs: RouterInputs) {
+  /// Handles `vipctl resume`, which ends a pin and a holder's demotion.
+  mutating func resume() {
     unpin()
-    if participation.lastDemotion?.endsWithResume(ofDrainedNode: inputs.conditions.drain != nil) == true {
-      participation.lastDemotion = nil
-    }
+    if participation.lastDemotion?.endsWithResume == true { participation.setDemotion(nil) }
   }
 
   mutating func unpin() { participation.unpin() }

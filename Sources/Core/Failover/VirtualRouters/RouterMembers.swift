@@ -73,10 +73,6 @@ public struct RouterMembers: Sendable {
     var state = MemberState(
       node: member.node, address: linkLocal ?? usual,
       report: said.limited(to: configuration.interval), time: origin.time, since: now, confirmedAt: member.confirmedAt)
-    if said.fitness.standing == .unreported {
-      state.report.fitness.standing = said.fitness.inferredStanding(
-        healthyPriority: said.healthyPriority, demotionStep: configuration.demotionStep)
-    }
     // Keep the start times only if reception was uninterrupted. A hello that is already old has waited in a queue while
     // this node was stalled, which counts as an interruption.
     if let known, known.isAlive(at: origin.time), now - origin.time < Timing.maxRequestAge {
@@ -86,7 +82,7 @@ public struct RouterMembers: Sendable {
     state.lackedFamilyAt = said.lacksFamily ? origin.time : known?.lackedFamilyAt
     state.hearing = origin.hearing
     state.isConfigured = peer != nil
-    state.agreesOnPriority = said.agrees(withConfigured: peer?.healthyPriority)
+    state.hasOtherFile = said.differs(from: configuration, priority: peer?.healthyPriority)
     if let index = states.firstIndex(where: { $0.node == member.node }) {
       states[index] = state
     } else {
@@ -106,7 +102,7 @@ public struct RouterMembers: Sendable {
         linkLocals[states[index].node] = nil
         continue
       }
-      states[index].agreesOnPriority = states[index].report.agrees(withConfigured: peer.healthyPriority)
+      states[index].hasOtherFile = states[index].report.differs(from: configuration, priority: peer.healthyPriority)
     }
   }
 
@@ -174,8 +170,16 @@ public struct RouterMembers: Sendable {
 }
 
 extension Hello.RouterReport {
-  /// Whether the sender reports the healthy priority that this node has configured for it, or none is configured.
-  fileprivate func agrees(withConfigured priority: Priority?) -> Bool { priority == nil || priority == healthyPriority }
+  /// See ``MemberState/hasOtherFile``.
+  ///
+  /// - Parameter priority: the healthy priority that this node has configured for the sender, if any.
+  fileprivate func differs(from configuration: VirtualRouterConfiguration, priority: Priority?) -> Bool {
+    if let priority, priority != healthyPriority { return true }
+    // If each side has an address that the other lacks, nothing shows which file is newer. A full list may be cut off.
+    let own: [IPAddress] = configuration.addresses.map(\.ip).filter { !$0.isLinkLocal }
+    return addresses.count < min(own.count, Self.maxAddresses)
+      && Set(addresses).isSubset(of: own.map(AddressDigest.init))
+  }
 
   /// This report, with an interval of at most `own`.
   ///

@@ -31,6 +31,8 @@ extension RouterController {
   public var hasLeft: Bool { isRemoved && role == .initialize }
   @inline(__always) var conditions: NodeConditions { inputs.conditions }
   var lacksFamily: Bool { inputs.lacksFamily }
+  /// The default routes that the host has had on the addresses' interfaces, and lacks now.
+  public var routeGaps: [IPFamily: RouteGap] { inputs.routeGaps }
   var nodeName: String { inputs.nodeName }
   public var primaryAddress: IPAddress { election.stateMachine.parameters.primaryAddress }
   var setup: RouterSetup { RouterSetup(configuration: configuration, isRemoved: isRemoved, binding: binding) }
@@ -226,6 +228,7 @@ extension RouterController {
     report.lacksFamily = lacksFamily
     if !configuration.trackers.isEmpty { report.rawPenalty = health.comparison.own.penalty }
     report.toleratedFailures = health.comparison.own.toleratedFailures
+    report.quorumDoubt = health.comparison.own.quorumDoubt
     report.recheckRequest = health.comparison.request
     report.recheckResponse = health.comparison.responses[member.node] ?? 0
     report.roleAge = now - roleHistory.since

@@ -18,6 +18,9 @@ public struct Restarts: Sendable {
     return now < loopEnd
   }
 
+  /// Whether the last minute had more than one restart.
+  public func areRepeated(at now: Instant) -> Bool { times.count { now - $0 < Self.period } > 1 }
+
   /// Records a new incarnation, which must be proven. Otherwise replayed messages could raise the warning.
   mutating func record(at now: Instant) {
     times = (times.filter { now - $0 < Self.period } + [now]).suffix(Self.minCount)

@@ -45,7 +45,7 @@ extension Hello {
 
 extension Hello.RouterReport {
   /// With these limits, one router's report fits into an envelope even if the hello has ``Hello/maxNetworks`` networks.
-  private static let maxAddresses = 112
+  public static let maxAddresses: Int = 112
   private static let maxCauseBytes = 120
   private static let maxStandbys = 12
   /// Caps a received role age at about 35 years, so that an arbitrary value cannot overflow time calculations.
@@ -61,7 +61,7 @@ extension Hello.RouterReport {
       priority: priority, penalty: UInt8(clamping: wire.penalty),
       failback: Fitness.Failback(wire: wire.failback) ?? .never, isEligible: wire.isEligible)
     fitness.isHealthy = !wire.isUnhealthy
-    fitness.standing = Fitness.Standing(wire: wire.standing) ?? .unreported
+    fitness.standing = Fitness.Standing(wire: wire.standing) ?? .ordinary
     self.init(vrid: vrid, fitness: fitness, healthyPriority: healthyPriority, interval: interval)
     isHolder = wire.isHolder
     request = Hello.Request(wire: wire.request) ?? .none
@@ -78,6 +78,7 @@ extension Hello.RouterReport {
     isInstalling = wire.isInstalling
     isUDPRefused = wire.isUdpRefused
     lacksFamily = wire.lacksFamily
+    quorumDoubt = wire.quorumDoubt
     if wire.hasRawPenalty { rawPenalty = wire.rawPenalty }
     if wire.hasPolledTrackers {
       toleratedFailures = ToleratedFailures(trackersDigest: wire.polledTrackers, mask: wire.toleratedFailures)
@@ -117,6 +118,7 @@ extension Hello.RouterReport {
     wire.isInstalling = isInstalling
     wire.isUdpRefused = isUDPRefused
     wire.lacksFamily = lacksFamily
+    wire.quorumDoubt = quorumDoubt
     if let rawPenalty { wire.rawPenalty = rawPenalty }
     if let toleratedFailures {
       wire.polledTrackers = toleratedFailures.trackersDigest

@@ -65,6 +65,8 @@ public struct Hello: Sendable, Hashable {
     /// The weights of the checks whose latest run has failed, regardless of `rise` and `fall`; nil if the virtual
     /// router has no health checks on the sender.
     public var rawPenalty: UInt32?
+    /// The weights of the checks that are still up, but doubt their Swarm's quorum. ``rawPenalty`` lacks them.
+    public var quorumDoubt: UInt32 = 0
     /// Which of those failed runs the sender still tolerates; nil if it has no polled trackers.
     public var toleratedFailures: ToleratedFailures?
     /// A number that identifies a request to rerun the receiver's health checks now; 0 if there is no request.

@@ -421,6 +421,13 @@ public nonisolated struct WireRouter: @unchecked Sendable {
     set {_uniqueStorage()._standing = newValue}
   }
 
+  /// The weights of the trackers that are still up, but doubt their Swarm's quorum. raw_penalty lacks them, because
+  /// they show a share only in a lost quorum, and in no other failure.
+  public var quorumDoubt: UInt32 {
+    get {_storage._quorumDoubt}
+    set {_uniqueStorage()._quorumDoubt = newValue}
+  }
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   /// Whether a pin or a demotion has changed the priority.
@@ -675,10 +682,72 @@ public nonisolated struct WireStatus: Sendable {
 
   public var transitions: [WireStatus.Transition] = []
 
-  /// Entries with `has_standby`. They are not among `moves`, where version 0.11 would count them as moves.
+  /// Entries with `has_standby`.
   public var standbyChanges: [WireStatus.Move] = []
 
+  /// Absent in version 0.12, which responds to no request.
+  public var recheck: WireStatus.Recheck {
+    get {_recheck ?? WireStatus.Recheck()}
+    set {_recheck = newValue}
+  }
+  /// Returns true if `recheck` has been explicitly set.
+  public var hasRecheck: Bool {self._recheck != nil}
+  /// Clears the value of `recheck`. Subsequent reads from it will return its default value.
+  public mutating func clearRecheck() {self._recheck = nil}
+
+  /// A hash of the level, holders, and problems in the latest alert that this run of vipd has begun to send, and how many
+  /// it has delivered. If they change, the node that sends the cluster's alerts may have to repeat its own.
+  public var alertDigest: UInt64 {
+    get {_alertDigest ?? 0}
+    set {_alertDigest = newValue}
+  }
+  /// Returns true if `alertDigest` has been explicitly set.
+  public var hasAlertDigest: Bool {self._alertDigest != nil}
+  /// Clears the value of `alertDigest`. Subsequent reads from it will return its default value.
+  public mutating func clearAlertDigest() {self._alertDigest = nil}
+
+  public var alertDeliveries: UInt64 = 0
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+  /// Whether the node lacks a default route that it has had on the addresses' interfaces since its boot.
+  public nonisolated enum RouteGap: SwiftProtobuf.Enum, Swift.CaseIterable {
+    public typealias RawValue = Int
+    case closed // = 0
+    case brief // = 1
+    case lasting // = 2
+    case UNRECOGNIZED(Int)
+
+    public init() {
+      self = .closed
+    }
+
+    public init?(rawValue: Int) {
+      switch rawValue {
+      case 0: self = .closed
+      case 1: self = .brief
+      case 2: self = .lasting
+      default: self = .UNRECOGNIZED(rawValue)
+      }
+    }
+
+    public var rawValue: Int {
+      switch self {
+      case .closed: return 0
+      case .brief: return 1
+      case .lasting: return 2
+      case .UNRECOGNIZED(let i): return i
+      }
+    }
+
+    // The compiler won't synthesize support with the UNRECOGNIZED case.
+    public static let allCases: [WireStatus.RouteGap] = [
+      .closed,
+      .brief,
+      .lasting,
+    ]
+
+  }
 
   public nonisolated enum Impact: SwiftProtobuf.Enum, Swift.CaseIterable {
     public typealias RawValue = Int
@@ -716,6 +785,38 @@ public nonisolated struct WireStatus: Sendable {
       .outage,
     ]
 
+  }
+
+  /// `vipctl wait` asks all nodes to repeat their health checks and probes. A request is named by the uptime at which its
+  /// node has made it, in milliseconds.
+  public nonisolated struct Recheck: Sendable {
+    // SwiftProtobuf.Message conformance is added in an extension below. See the
+    // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+    // methods supported on all messages.
+
+    /// The sender's latest request; 0 for none.
+    public var request: UInt64 = 0
+
+    /// For each node, the latest request that is older than all good results in this status.
+    public var responses: [WireStatus.Recheck.Response] = []
+
+    public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+    public nonisolated struct Response: Sendable {
+      // SwiftProtobuf.Message conformance is added in an extension below. See the
+      // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
+      // methods supported on all messages.
+
+      public var node: String = String()
+
+      public var request: UInt64 = 0
+
+      public var unknownFields = SwiftProtobuf.UnknownStorage()
+
+      public init() {}
+    }
+
+    public init() {}
   }
 
   /// Without a severity and commands: the receiver judges, and another node's words must not end up in an admin's shell.
@@ -838,7 +939,7 @@ public nonisolated struct WireStatus: Sendable {
     /// Clears the value of `reachability`. Subsequent reads from it will return its default value.
     public mutating func clearReachability() {_uniqueStorage()._reachability = nil}
 
-    /// Absent in version 0.11, which only lists a demotion among its problems.
+    /// Always sent, because version 0.12 takes its absence for an older version.
     public var isDemoted: Bool {
       get {_storage._isDemoted ?? false}
       set {_uniqueStorage()._isDemoted = newValue}
@@ -858,6 +959,28 @@ public nonisolated struct WireStatus: Sendable {
     public var muteStandbys: [String] {
       get {_storage._muteStandbys}
       set {_uniqueStorage()._muteStandbys = newValue}
+    }
+
+    /// Whether a demotion has expired without a sign of a repair.
+    public var isRepairUnproven: Bool {
+      get {_storage._isRepairUnproven}
+      set {_uniqueStorage()._isRepairUnproven = newValue}
+    }
+
+    public var ipv4RouteGap: WireStatus.RouteGap {
+      get {_storage._ipv4RouteGap}
+      set {_uniqueStorage()._ipv4RouteGap = newValue}
+    }
+
+    public var ipv6RouteGap: WireStatus.RouteGap {
+      get {_storage._ipv6RouteGap}
+      set {_uniqueStorage()._ipv6RouteGap = newValue}
+    }
+
+    /// The indexes of those `addresses` that the node has never seen on a holder.
+    public var newAddresses: [UInt32] {
+      get {_storage._newAddresses}
+      set {_uniqueStorage()._newAddresses = newValue}
     }
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -1030,6 +1153,9 @@ public nonisolated struct WireStatus: Sendable {
   }
 
   public init() {}
+
+  fileprivate var _recheck: WireStatus.Recheck? = nil
+  fileprivate var _alertDigest: UInt64? = nil
 }
 
 /// The content of one envelope: a part of the list of TCP connections that the sender serves.
@@ -1439,7 +1565,7 @@ nonisolated extension WireHello.Network: SwiftProtobuf.Message, SwiftProtobuf._M
 
 nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Router"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}request\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{4}\u{3}is_unhealthy\0\u{3}is_ready\0\u{3}is_installing\0\u{3}is_udp_refused\0\u{1}successor\0\u{1}standbys\0\u{1}obstacles\0\u{3}lacks_family\0\u{3}raw_penalty\0\u{3}recheck_request\0\u{3}recheck_response\0\u{3}role_milliseconds\0\u{3}polled_trackers\0\u{3}tolerated_failures\0\u{1}standing\0\u{c}\u{13}\u{1}\u{c}\u{14}\u{1}")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}vrid\0\u{1}priority\0\u{3}healthy_priority\0\u{1}penalty\0\u{1}failback\0\u{3}is_eligible\0\u{3}interval_centiseconds\0\u{3}is_holder\0\u{1}request\0\u{3}silence_milliseconds\0\u{1}addresses\0\u{1}cause\0\u{3}names_receiver\0\u{3}lacks_advertisements\0\u{3}just_yielded\0\u{3}is_multicast\0\u{3}is_pin_request\0\u{3}hooks_are_unfinished\0\u{4}\u{3}is_unhealthy\0\u{3}is_ready\0\u{3}is_installing\0\u{3}is_udp_refused\0\u{1}successor\0\u{1}standbys\0\u{1}obstacles\0\u{3}lacks_family\0\u{3}raw_penalty\0\u{3}recheck_request\0\u{3}recheck_response\0\u{3}role_milliseconds\0\u{3}polled_trackers\0\u{3}tolerated_failures\0\u{1}standing\0\u{3}quorum_doubt\0\u{c}\u{13}\u{1}\u{c}\u{14}\u{1}")
 
   fileprivate class _StorageClass {
     var _vrid: UInt32 = 0
@@ -1475,6 +1601,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     var _polledTrackers: UInt32? = nil
     var _toleratedFailures: UInt32 = 0
     var _standing: WireRouter.Standing = .unreported
+    var _quorumDoubt: UInt32 = 0
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -1518,6 +1645,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       _polledTrackers = source._polledTrackers
       _toleratedFailures = source._toleratedFailures
       _standing = source._standing
+      _quorumDoubt = source._quorumDoubt
     }
   }
 
@@ -1569,6 +1697,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         case 33: try { try decoder.decodeSingularFixed32Field(value: &_storage._polledTrackers) }()
         case 34: try { try decoder.decodeSingularFixed32Field(value: &_storage._toleratedFailures) }()
         case 35: try { try decoder.decodeSingularEnumField(value: &_storage._standing) }()
+        case 36: try { try decoder.decodeSingularUInt32Field(value: &_storage._quorumDoubt) }()
         default: break
         }
       }
@@ -1680,6 +1809,9 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       if _storage._standing != .unreported {
         try visitor.visitSingularEnumField(value: _storage._standing, fieldNumber: 35)
       }
+      if _storage._quorumDoubt != 0 {
+        try visitor.visitSingularUInt32Field(value: _storage._quorumDoubt, fieldNumber: 36)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -1722,6 +1854,7 @@ nonisolated extension WireRouter: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         if _storage._polledTrackers != rhs_storage._polledTrackers {return false}
         if _storage._toleratedFailures != rhs_storage._toleratedFailures {return false}
         if _storage._standing != rhs_storage._standing {return false}
+        if _storage._quorumDoubt != rhs_storage._quorumDoubt {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -1794,7 +1927,7 @@ nonisolated extension WireStatusPart: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Status"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0\u{3}standby_changes\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0\u{3}standby_changes\0\u{1}recheck\0\u{3}alert_digest\0\u{3}alert_deliveries\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -1813,12 +1946,19 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       case 9: try { try decoder.decodeRepeatedMessageField(value: &self.moves) }()
       case 10: try { try decoder.decodeRepeatedMessageField(value: &self.transitions) }()
       case 11: try { try decoder.decodeRepeatedMessageField(value: &self.standbyChanges) }()
+      case 12: try { try decoder.decodeSingularMessageField(value: &self._recheck) }()
+      case 13: try { try decoder.decodeSingularFixed64Field(value: &self._alertDigest) }()
+      case 14: try { try decoder.decodeSingularUInt64Field(value: &self.alertDeliveries) }()
       default: break
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    // The use of inline closures is to circumvent an issue where the compiler
+    // allocates stack space for every if/case branch local when no optimizations
+    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+    // https://github.com/apple/swift-protobuf/issues/1182
     if !self.version.isEmpty {
       try visitor.visitSingularStringField(value: self.version, fieldNumber: 1)
     }
@@ -1852,6 +1992,15 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     if !self.standbyChanges.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.standbyChanges, fieldNumber: 11)
     }
+    try { if let v = self._recheck {
+      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+    } }()
+    try { if let v = self._alertDigest {
+      try visitor.visitSingularFixed64Field(value: v, fieldNumber: 13)
+    } }()
+    if self.alertDeliveries != 0 {
+      try visitor.visitSingularUInt64Field(value: self.alertDeliveries, fieldNumber: 14)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -1867,13 +2016,90 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     if lhs.moves != rhs.moves {return false}
     if lhs.transitions != rhs.transitions {return false}
     if lhs.standbyChanges != rhs.standbyChanges {return false}
+    if lhs._recheck != rhs._recheck {return false}
+    if lhs._alertDigest != rhs._alertDigest {return false}
+    if lhs.alertDeliveries != rhs.alertDeliveries {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
 }
 
+nonisolated extension WireStatus.RouteGap: SwiftProtobuf._ProtoNameProviding {
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0ROUTE_GAP_CLOSED\0\u{1}ROUTE_GAP_BRIEF\0\u{1}ROUTE_GAP_LASTING\0")
+}
+
 nonisolated extension WireStatus.Impact: SwiftProtobuf._ProtoNameProviding {
   public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{2}\0IMPACT_UNKNOWN\0\u{1}IMPACT_HARMLESS\0\u{1}IMPACT_OUTAGE\0")
+}
+
+nonisolated extension WireStatus.Recheck: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = WireStatus.protoMessageName + ".Recheck"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}request\0\u{1}responses\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularUInt64Field(value: &self.request) }()
+      case 2: try { try decoder.decodeRepeatedMessageField(value: &self.responses) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if self.request != 0 {
+      try visitor.visitSingularUInt64Field(value: self.request, fieldNumber: 1)
+    }
+    if !self.responses.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.responses, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: WireStatus.Recheck, rhs: WireStatus.Recheck) -> Bool {
+    if lhs.request != rhs.request {return false}
+    if lhs.responses != rhs.responses {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
+}
+
+nonisolated extension WireStatus.Recheck.Response: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
+  public static let protoMessageName: String = WireStatus.Recheck.protoMessageName + ".Response"
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}node\0\u{1}request\0")
+
+  public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
+    while let fieldNumber = try decoder.nextFieldNumber() {
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every case branch when no optimizations are
+      // enabled. https://github.com/apple/swift-protobuf/issues/1034
+      switch fieldNumber {
+      case 1: try { try decoder.decodeSingularStringField(value: &self.node) }()
+      case 2: try { try decoder.decodeSingularUInt64Field(value: &self.request) }()
+      default: break
+      }
+    }
+  }
+
+  public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
+    if !self.node.isEmpty {
+      try visitor.visitSingularStringField(value: self.node, fieldNumber: 1)
+    }
+    if self.request != 0 {
+      try visitor.visitSingularUInt64Field(value: self.request, fieldNumber: 2)
+    }
+    try unknownFields.traverse(visitor: &visitor)
+  }
+
+  public static func ==(lhs: WireStatus.Recheck.Response, rhs: WireStatus.Recheck.Response) -> Bool {
+    if lhs.node != rhs.node {return false}
+    if lhs.request != rhs.request {return false}
+    if lhs.unknownFields != rhs.unknownFields {return false}
+    return true
+  }
 }
 
 nonisolated extension WireStatus.Problem: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
@@ -1978,7 +2204,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0\u{3}is_repair_unproven\0\u{3}ipv4_route_gap\0\u{3}ipv6_route_gap\0\u{3}new_addresses\0")
 
   fileprivate class _StorageClass {
     var _virtualRouter: String = String()
@@ -1996,6 +2222,10 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _isDemoted: Bool? = nil
     var _isClosed: Bool = false
     var _muteStandbys: [String] = []
+    var _isRepairUnproven: Bool = false
+    var _ipv4RouteGap: WireStatus.RouteGap = .closed
+    var _ipv6RouteGap: WireStatus.RouteGap = .closed
+    var _newAddresses: [UInt32] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2021,6 +2251,10 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _isDemoted = source._isDemoted
       _isClosed = source._isClosed
       _muteStandbys = source._muteStandbys
+      _isRepairUnproven = source._isRepairUnproven
+      _ipv4RouteGap = source._ipv4RouteGap
+      _ipv6RouteGap = source._ipv6RouteGap
+      _newAddresses = source._newAddresses
     }
   }
 
@@ -2054,6 +2288,10 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 13: try { try decoder.decodeSingularBoolField(value: &_storage._isDemoted) }()
         case 14: try { try decoder.decodeSingularBoolField(value: &_storage._isClosed) }()
         case 15: try { try decoder.decodeRepeatedStringField(value: &_storage._muteStandbys) }()
+        case 16: try { try decoder.decodeSingularBoolField(value: &_storage._isRepairUnproven) }()
+        case 17: try { try decoder.decodeSingularEnumField(value: &_storage._ipv4RouteGap) }()
+        case 18: try { try decoder.decodeSingularEnumField(value: &_storage._ipv6RouteGap) }()
+        case 19: try { try decoder.decodeRepeatedUInt32Field(value: &_storage._newAddresses) }()
         default: break
         }
       }
@@ -2111,6 +2349,18 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if !_storage._muteStandbys.isEmpty {
         try visitor.visitRepeatedStringField(value: _storage._muteStandbys, fieldNumber: 15)
       }
+      if _storage._isRepairUnproven != false {
+        try visitor.visitSingularBoolField(value: _storage._isRepairUnproven, fieldNumber: 16)
+      }
+      if _storage._ipv4RouteGap != .closed {
+        try visitor.visitSingularEnumField(value: _storage._ipv4RouteGap, fieldNumber: 17)
+      }
+      if _storage._ipv6RouteGap != .closed {
+        try visitor.visitSingularEnumField(value: _storage._ipv6RouteGap, fieldNumber: 18)
+      }
+      if !_storage._newAddresses.isEmpty {
+        try visitor.visitPackedUInt32Field(value: _storage._newAddresses, fieldNumber: 19)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2135,6 +2385,10 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._isDemoted != rhs_storage._isDemoted {return false}
         if _storage._isClosed != rhs_storage._isClosed {return false}
         if _storage._muteStandbys != rhs_storage._muteStandbys {return false}
+        if _storage._isRepairUnproven != rhs_storage._isRepairUnproven {return false}
+        if _storage._ipv4RouteGap != rhs_storage._ipv4RouteGap {return false}
+        if _storage._ipv6RouteGap != rhs_storage._ipv6RouteGap {return false}
+        if _storage._newAddresses != rhs_storage._newAddresses {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2686,4 +2940,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: e5bfd10e63a8cb292346dc175feef77bd811a3627fa76c8da75e31f3b809893a  peers.proto
+// SHA-256: f46d8ab6c34abe667e54740d140f1b7dd1af669f7117b1574c53b258c2dd1b7e  peers.proto

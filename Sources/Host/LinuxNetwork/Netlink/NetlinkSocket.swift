@@ -33,6 +33,9 @@ final class NetlinkSocket {
 
   /// The multicast groups for changes to links, and to addresses of both families.
   static let linksAndAddresses = [clibnl_group_link, clibnl_group_ipv4_address, clibnl_group_ipv6_address]
+  static let routesAndRules: [CInt] = [
+    clibnl_group_ipv4_route, clibnl_group_ipv6_route, clibnl_group_ipv4_rule, clibnl_group_ipv6_rule,
+  ]
 
   /// - Parameters:
   ///   - groups: the multicast groups whose notifications to receive.

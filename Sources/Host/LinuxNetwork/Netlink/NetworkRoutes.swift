@@ -33,9 +33,6 @@ struct NetworkRoutes {
     }
   }
 
-  /// Whether an IPv6 address still has the lease that an earlier vipd gave it.
-  func isInherited(_ place: AddressPlacement) -> Bool { leases[place] == Self.inherited }
-
   /// Records addresses that were installed or renewed, and returns the requests for their routes.
   mutating func hold(_ places: [AddressPlacement], lease: Duration?) -> [[UInt8]] {
     setLease(of: places, to: lease ?? Self.endless)
@@ -58,8 +55,7 @@ struct NetworkRoutes {
     var route = Route(to: network.address)
     route.metric = Int(AddressMark.held.rawValue)
     route.table = tables[network.interfaceIndex] ?? Route.mainTable
-    // The metric is mark enough, and also finds the route that the kernel has added for an address of 0.11.6.
-    let removal = RouteRequest.remove(route, on: network.interfaceIndex, ofAnyProtocol: true)
+    let removal = RouteRequest.remove(route, on: network.interfaceIndex)
     guard let new else { return [removal] }
     let lifetime = new == Self.endless ? nil : new
     let addition = RouteRequest.add(route, on: network.interfaceIndex, lifetime: lifetime)

@@ -22,17 +22,26 @@ public enum RouteLookup: Sendable {
   }
 
   init(to address: IPAddress, asking socket: NetlinkSocket) {
-    var header = rtmsg()
-    header.rtm_family = UInt8(address.family.addressFamily)
-    header.rtm_dst_len = UInt8(address.family.addressBits)
-    let request = RouteRequest.message(RTM_GETROUTE, 0, header) { message in
-      nla_put(message, CInt(RTA_DST.rawValue), CInt(address.family.addressBytes), address.bytes)
-    }
+    let request: [UInt8] = RouteRequest.lookUp(address, from: nil)
     let types = try? socket.dump(request) { nlmsg_data($0)?.loadUnaligned(as: rtmsg.self).rtm_type }
     switch types?.first {
     case UInt8(RTN_LOCAL): self = .local
     case UInt8(RTN_UNICAST): self = .otherHost
     default: self = .noRoute
+    }
+  }
+}
+
+extension RouteRequest {
+  static func lookUp(_ destination: IPAddress, from source: IPAddress?) -> [UInt8] {
+    let family: IPFamily = destination.family
+    var header: rtmsg = rtmsg()
+    header.rtm_family = UInt8(family.addressFamily)
+    header.rtm_dst_len = UInt8(family.addressBits)
+    header.rtm_src_len = source == nil ? 0 : header.rtm_dst_len
+    return message(RTM_GETROUTE, 0, header) { message in
+      nla_put(message, CInt(RTA_DST.rawValue), CInt(family.addressBytes), destination.bytes)
+      if let source { nla_put(message, CInt(RTA_SRC.rawValue), CInt(family.addressBytes), source.bytes) }
     }
   }
 }

@@ -69,11 +69,9 @@ enum RouteRequest {
     }
   }
 
-  /// Removes a route, by default only if it has vipd's ``routeProtocol``.
-  static func remove(_ route: Route, on interface: Int?, ofAnyProtocol: Bool = false) -> [UInt8] {
-    var header = header(of: route)
-    if ofAnyProtocol { header.rtm_protocol = UInt8(RTPROT_UNSPEC) }
-    return message(RTM_DELROUTE, 0, header) { addAttributes(of: route, on: interface, to: $0) }
+  /// Removes a route if it has vipd's ``routeProtocol``.
+  static func remove(_ route: Route, on interface: Int?) -> [UInt8] {
+    message(RTM_DELROUTE, 0, header(of: route)) { addAttributes(of: route, on: interface, to: $0) }
   }
 
   /// Turns on `promote_secondaries` for an interface, as systemd does for all. Without it, removing the first address

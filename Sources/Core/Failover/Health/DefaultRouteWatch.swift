@@ -1,0 +1,116 @@
+// With ifupdown, `ip link set eth0 down` deletes the default route for good. Clients behind a router then get no answer
+// from this host, although its checks and the other nodes' probes pass.
+//
+// Such a node warns, and does not fail back. It keeps its priority, because all clients may be on its own network.
+
+import NetworkTypes
+import Peers
+import RouterTypes
+
+/// Remembers on which uplinks the host has had a default route since its boot, and which of those routes are gone.
+struct DefaultRouteWatch: Sendable {
+  private(set) var known: Set<Uplink>
+  private(set) var gaps: [Uplink: RouteGap]
+  /// When a lookup must show whether a brief gap has become a lasting one.
+  private(set) var deadline: Instant?
+  /// No entry while the link is down, so that the route gets the same time to return after it as in any other gap.
+  private var missingSince: [Uplink: Instant] = [:]
+  private var lastLookup: Instant?
+
+  /// Lookups follow the kernel's notifications. This is for the changes that it does not announce.
+  private static let lookupInterval: Duration = .seconds(30)
+
+  /// - Parameter known: what an earlier vipd has learned. These routes count as gone until the first lookup.
+  init(known: Set<Uplink>) {
+    self.known = known
+    gaps = Dictionary(uniqueKeysWithValues: known.map { ($0, .brief) })
+  }
+
+  func isLookupDue(at now: Instant) -> Bool {
+    guard let lastLookup else { return true }
+    return now - lastLookup >= Self.lookupInterval
+  }
+
+  /// Asks the kernel for the routes. A lost link or address may have taken its route along, so that counts as a gap at once.
+  mutating func lookUp(for routers: Routers, on host: HostInterfaces, _ outbox: inout Outbox, at now: Instant) {
+    deadline = nil
+    lastLookup = now
+    var queries: [RouteQuery] = []
+    for index in routers.indices {
+      for (uplink, interface, address) in routers[index].inputs.uplinks
+      where !queries.contains(where: { $0.uplink == uplink }) {
+        queries.append(RouteQuery(uplink: uplink, source: interface.hostAddress(covering: address)?.ip))
+      }
+    }
+    let usable: [Uplink] = queries.map(\.uplink).filter { $0.liveInterface(on: host) != nil }
+    for uplink in known.subtracting(usable) {
+      gaps[uplink] = .brief
+      missingSince[uplink] = nil
+    }
+    if !queries.isEmpty { outbox.add(.kernel(.lookUpRoutes(queries))) }
+  }
+
+  /// Takes the kernel's answers. vipd's own `routes`, and some hooks, give only the holder a default route. Such a route
+  /// is not the host's.
+  mutating func record(_ routes: [Uplink: DefaultRoute], for routers: Routers, on host: HostInterfaces, at now: Instant)
+  {
+    let destinations: [InterfaceAddress] = routers.configurations.flatMap(\.routes).map(\.destination)
+    let withHooks: [Int] = routers.indices.filter { routers[$0].configuration.hookTimeout != nil }
+    let mayHookAdd: Bool = withHooks.contains { routers[$0].isActive }
+    let mayHookDelete: Bool = withHooks.contains { routers[$0].isBecomingStandby(at: now) }
+
+    for (uplink, route) in routes {
+      guard let interface = uplink.liveInterface(on: host) else { continue }
+      let isManaged: Bool = destinations.contains { $0.family == uplink.family && $0.prefixLength <= 1 }
+      if route == .via(interface: interface.index), !mayHookAdd { known.insert(uplink) }
+      let isNewLoss: Bool = route == .missing && gaps[uplink] == nil
+      let isDeletedByHook: Bool = isNewLoss && mayHookDelete
+      if isManaged || isDeletedByHook { known.remove(uplink) }
+
+      let since: Instant? = route == .missing && known.contains(uplink) ? missingSince[uplink] ?? now : nil
+      missingSince[uplink] = since
+      gaps[uplink] = since.map { now - $0 < PeerTiming.gracePeriod ? .brief : .lasting }
+    }
+    deadline = missingSince.values.map { $0 + PeerTiming.gracePeriod }.filter { $0 > now }.min()
+  }
+
+  /// An admin says that the routes are gone on purpose.
+  mutating func forgetLosses() {
+    known.subtract(gaps.keys)
+    gaps = [:]
+    missingSince = [:]
+    deadline = nil
+  }
+}
+
+extension Uplink {
+  fileprivate func liveInterface(on host: HostInterfaces) -> NetworkInterface? {
+    host.interfaces.first { $0.name == interface && $0.isUp }
+  }
+}
+
+extension RouterController {
+  fileprivate func isBecomingStandby(at now: Instant) -> Bool {
+    guard !isActive else { return false }
+    return now - roleHistory.since < PeerTiming.gracePeriod || hooks.progress?.isRunning == true
+  }
+}
+
+extension RouterInputs {
+  /// The uplink of each virtual address that clients behind a router can use.
+  fileprivate var uplinks: [(uplink: Uplink, interface: NetworkInterface, address: IPAddress)] {
+    configuration.addresses.compactMap { address in
+      guard !address.ip.isLinkLocal, let interface = binding.placement?.addressInterfaces[address] else { return nil }
+      return (Uplink(interface: interface.name, family: address.ip.family), interface, address.ip)
+    }
+  }
+
+  /// The longest gap of each family on this virtual router's uplinks.
+  var routeGaps: [IPFamily: RouteGap] {
+    guard !conditions.routeGaps.isEmpty else { return [:] }
+    let gaps: [(IPFamily, RouteGap)] = uplinks.compactMap { uplink, _, _ in
+      conditions.routeGaps[uplink].map { (uplink.family, $0) }
+    }
+    return Dictionary(gaps, uniquingKeysWith: max)
+  }
+}
