@@ -6,6 +6,7 @@
 // An exemption that never ends would turn checkers off unnoticed, so each checker counts its verdicts.
 
 import NetworkTypes
+import Simulator
 import VRRP
 
 extension ClusterModel {
@@ -42,16 +43,18 @@ extension ClusterModel {
 
   /// Whether a holder with a failed polled check may keep the addresses, for one of the three reasons in HealthChecks.md.
   func mayAwaitChecks(_ vrid: VRID) -> Bool {
-    guard let index = nodes.indices.first(where: { nodes[$0].active[vrid] != nil }), !nodes[index].runs.isEmpty else {
-      return false
-    }
+    guard let index = nodes.indices.first(where: { nodes[$0].active[vrid] != nil }) else { return false }
+    guard !nodes[index].runs.isEmpty || nodes[index].trackers[Simulation.instantCheck] == false else { return false }
     let holder = nodes[index]
     let trackers = holder.configuration(of: vrid)?.trackers ?? []
     let down = trackers.map(\.tracker).filter { holder.trackers[$0] == false }
     guard comparesChecks(holder, vrid, down: down) else { return false }
-    let stillFailing = down.filter { holder.runs[$0] == false }
+    let stillFailing = down.filter { holder.runs[$0] != true }
     if stillFailing.isEmpty { return true }
-    return bestRivals(of: holder, vrid).contains { standby in
+    let rivals: [NodeModel] = bestRivals(of: holder, vrid)
+    // A pin survives a failure while no other node is healthier.
+    if rivals.isEmpty { return holder.pinned.contains(vrid) }
+    return rivals.contains { standby in
       // If only some reruns have passed, a standby without a failed check is still better.
       if stillFailing != down, standby.trackers.values.contains(false) { return true }
       // The limit of 254 can make a standby look healthier, although the same checks are down there.
@@ -75,7 +78,7 @@ extension ClusterModel {
   /// if a failed tracker is not polled, or beside a plain peer.
   private func comparesChecks(_ holder: NodeModel, _ vrid: VRID, down: [String]) -> Bool {
     let mustLeave = holder.drain != nil || effectivePriority(holder, vrid) == nil
-    let areAllPolled = !down.isEmpty && down.allSatisfy { holder.runs[$0] != nil }
+    let areAllPolled = !down.isEmpty && down.allSatisfy { holder.runs[$0] != nil || $0 == Simulation.instantCheck }
     return !mustLeave && areAllPolled && !nodes.contains { $0.isPlainPeer && $0.isRunning }
   }
 
@@ -128,6 +131,9 @@ extension ClusterModel {
     }
   }
 
+  /// When a failback no longer waits for a rule of the handover.
+  private var failbackWaitEnd: Instant { max(hearingEnd, backoffEnd) }
+
   /// The minimum time between two hellos. Each step of an election may have to wait this long.
   static let helloDistance: Duration = .milliseconds(10)
 
@@ -135,5 +141,5 @@ extension ClusterModel {
   public var longestLease: Duration { max(longestInterval + .seconds(4), longestInterval * 4) }
 
   /// Whether the settling time has passed.
-  public var isSettled: Bool { quietSince.map { time >= $0 + settlingTime } ?? false }
+  public var isSettled: Bool { quietSince.map { time >= max($0, failbackWaitEnd) + settlingTime } ?? false }
 }

@@ -98,7 +98,8 @@ extension ClusterModel {
     return file.trackers.allSatisfy { holder.trackers[$0.tracker] != false }
   }
 
-  /// The nodes with the highest priority among those that are healthier than the holder.
+  /// The nodes with the highest priority among those that are healthier than the holder. If none outranks the holder,
+  /// all of them, because a comparison with any one keeps the addresses from the nodes that are no healthier.
   func bestRivals(of holder: NodeModel, _ vrid: VRID) -> [NodeModel] {
     guard let theirs = effectivePriority(holder, vrid) else { return [] }
     let rivals = nodes.filter { node in
@@ -106,6 +107,7 @@ extension ClusterModel {
       return isHealthy(node, at: priority, vrid) || isWorseOff(holder, theirs, than: node, priority, vrid)
     }
     let highest = rivals.compactMap { effectivePriority($0, vrid) }.max()
+    guard let highest, highest > theirs else { return rivals }
     return rivals.filter { effectivePriority($0, vrid) == highest }
   }
 
@@ -129,10 +131,12 @@ extension ClusterModel {
     return min(Int(configuration.priority.rawValue) + gains, 254)
   }
 
-  /// Whether the node's own configuration and `file` disagree about the node's priority, as happens during a rollout.
+  /// Whether the node's own configuration and `file` disagree about the node's priority, or the node has only a part of
+  /// the addresses, as happens during a rollout.
   func hasAnotherFile(_ node: NodeModel, than file: VirtualRouterConfiguration, _ vrid: VRID) -> Bool {
     let known = file.families.flatMap(\.peers).first { $0.node == node.name }?.healthyPriority
     guard let known, let its = node.configuration(of: vrid) else { return false }
-    return Int(known.rawValue) != healthyPriority(its)
+    let addresses = [its, file].map { Set($0.addresses.map(\.ip).filter { !$0.isLinkLocal }) }
+    return Int(known.rawValue) != healthyPriority(its) || addresses[0].isStrictSubset(of: addresses[1])
   }
 }

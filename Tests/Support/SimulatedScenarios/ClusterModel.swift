@@ -39,8 +39,17 @@ public struct ClusterModel: Sendable {
   private(set) var stalledUntil = Instant(sinceBoot: .zero)
   /// When the lease of the last holder that seems to reply has ended for sure. Until then, a Backup may wait for it.
   private(set) var leaseEnd = Instant(sinceBoot: .zero)
-  /// Until when a holder may be waiting in the prepare step of a handover for a successor that has just died.
+  /// Until when a holder may be waiting in the prepare step of a handover for a successor that has just died, or
+  /// has removed the virtual router too.
   private(set) var readinessEnd = Instant(sinceBoot: .zero)
+  /// When the nodes know for sure that a cut link works again: one hello crosses it, and the next one confirms that.
+  /// ElectionRules.md, deaf-holder rule and one-way-link rule
+  private(set) var hearingEnd: Instant = Instant(sinceBoot: .zero)
+  private var hasCutLink: Bool = false
+  /// When a holder last fell silent. For three seconds, a standby that was stalled meanwhile still follows it.
+  private var lastHolderLoss: Instant?
+  /// Until when a holder may wait to retry a transfer that such a standby has declined. ElectionRules.md, handover rule
+  private(set) var backoffEnd: Instant = Instant(sinceBoot: .zero)
   /// The virtual routers whose holder may put off a failover. See ``mayAwaitChecks(_:)``.
   private(set) var awaitingChecks: [VRID] = []
   public private(set) var longestInterval: Duration
@@ -154,6 +163,7 @@ extension ClusterModel {
       lastDisturbance = time
       if incident.isInterruption { lastInterruption = time }
       networks.apply(incident)
+      noteWaits(after: incident)
       take(incident)
     case .noticed(let name, let notice):
       lastDisturbance = time
@@ -176,13 +186,28 @@ extension ClusterModel {
     case .handover(let name, let vrid, let isPreparing, let isTransferring):
       change(name) { if isTransferring { $0.transferring.insert(vrid) } else { $0.transferring.remove(vrid) } }
       change(name) { if isPreparing { $0.preparing.insert(vrid) } else { $0.preparing.remove(vrid) } }
+      if isTransferring, let loss = lastHolderLoss, time - loss < .seconds(3), stalledUntil > loss {
+        backoffEnd = time + .milliseconds(32_500)
+      }
       if !isPreparing {
         readinessEnd = min(readinessEnd, time)
-      } else if time - lastInterruption < .seconds(3) {
+      } else if time - lastInterruption < .seconds(3)
+        || self[name]?.removed.contains(where: { $0.vrid == vrid }) == true
+      {
         readinessEnd = time + .milliseconds(2500)
       }
     case .sent, .named, .moved, .discarded, .announced, .spinning, .followed:
       break
+    }
+  }
+
+  private mutating func noteWaits(after incident: ExternalEvent) {
+    switch incident {
+    case .cut: hasCutLink = true
+    case .heal: if exchange(&hasCutLink, with: false) { hearingEnd = time + .seconds(2) }
+    case .crash(let name), .kill(let name), .freeze(let name), .linkDown(let name):
+      if self[name]?.active.isEmpty == false { lastHolderLoss = time }
+    default: break
     }
   }
 
@@ -235,7 +260,7 @@ extension ClusterModel {
         $0.lastThaw = now
       }
     case .hang(let name, let isHanging): change(name) { $0.isHanging = isHanging && ($0.isRunning || $0.isStopping) }
-    case .port, .spoofingFilter, .fail: break
+    case .port, .route, .spoofingFilter, .fail: break
     case .firewall(let name, let isUp): change(name) { $0.hasFirewall = isUp }
     case .linkDown(let name): change(name) { $0.hasLink = false }
     case .linkUp(let name): change(name) { $0.hasLink = true }
@@ -248,7 +273,7 @@ extension ClusterModel {
     case .reload(_, let configurations): networks.add(configurations)
     case .newHardwareAddress(let name): forgetNeighbor(name, on: networks.names[0])
     case .unknownHost: take(incident, on: networks.names[0])
-    case .stop, .drain, .move, .resume, .flush, .tracker, .cut, .block, .partition, .heal, .quality,
+    case .stop, .drain, .move, .resume, .overrule, .flush, .tracker, .cut, .block, .partition, .heal, .quality,
       .linkQuality:
       break
     }
@@ -289,8 +314,8 @@ extension ClusterModel {
 extension ExternalEvent {
   fileprivate var isInterruption: Bool {
     switch self {
-    case .start, .startPlain, .crash, .kill, .stop, .drain, .move, .resume, .flush, .manual, .tracker, .port,
-      .spoofingFilter, .reload,
+    case .start, .startPlain, .crash, .kill, .stop, .drain, .move, .resume, .overrule, .flush, .manual, .tracker, .port,
+      .spoofingFilter, .route, .reload,
       .fail:
       false
     case .freeze, .thaw, .stall, .delay, .hang, .firewall, .linkDown, .linkUp, .cut, .block, .partition, .heal,

@@ -21,6 +21,7 @@ extension Scenario {
           TrackerWeight(tracker: name, weight: random.one(of: [-100, -60, -30, 60])))
       }
     }
+    blueprint.checks["site"]?.isQuorum = seed % 5 >= 3
     if fileKind == .defaults { blueprint = blueprint.withDefaults }
 
     if random.happens(perMille: 333) {

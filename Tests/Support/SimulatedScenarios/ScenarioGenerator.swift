@@ -29,7 +29,8 @@ public struct ScenarioGenerator {
 
   /// Even seeds have a default file. A third of all scenarios have notify scripts, and about a sixth have
   /// `failover: true` and closed ports. Every sixteenth seed has those at a web proxy's 300 ms. Every third seed has two
-  /// polled checks with `rise` and `fall`. Every 30th seed has more than 16 virtual routers instead.
+  /// polled checks with `rise` and `fall`. Two seeds in seven have default routes that get lost.
+  /// Every 30th seed has more than 16 virtual routers instead.
   ///
   /// - Parameter seed: for generating the scenario, and for running it.
   public static func scenario(seed: UInt64) -> Scenario {
@@ -47,6 +48,7 @@ public struct ScenarioGenerator {
       var random = SplitMix64(seed: ~seed.byteSwapped)
       if isLikeWebProxy || random.one(of: [false, true]) { scenario.addDemotions(using: &random) }
     }
+    if seed % 7 < 2 { scenario.addLostRoutes() }
     return scenario
   }
 
@@ -248,7 +250,8 @@ extension ScenarioGenerator {
     case 0: happen(.crash(node))
     case 22: happen(.kill(node))
     case 24: happen(.drain(node, isForced: chance(300)))
-    case 25, 26: happen(.resume(node))
+    case 25: happen(.resume(node))
+    case 26: happen(.overrule(node))
     case 34: happen(.move(node, to: one(of: nodes)))
     case 27:
       happen(.kill(node))

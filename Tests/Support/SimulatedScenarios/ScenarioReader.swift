@@ -42,6 +42,7 @@ extension Scenario {
     case "seed": seed = UInt64(try words.number())
     case "node": blueprint.nodes.append(try words.node())
     case "router": blueprint.routers.append(try words.router())
+    case "quorum": blueprint.checks[try words.next()]?.isQuorum = true
     case "check":
       let name = try words.next()
       try words.expect("every")
@@ -238,7 +239,7 @@ extension Words {
   mutating func happenings() throws -> [Scenario.Happening] {
     let verb = try next()
     switch verb {
-    case "start", "start-plain", "crash", "kill", "stop", "resume", "freeze", "thaw", "flush":
+    case "start", "start-plain", "crash", "kill", "stop", "resume", "overrule", "freeze", "thaw", "flush":
       var incidents: [Scenario.Happening] = []
       repeat { incidents.append(.incident(try incident(verb, try next()))) } while !isEmpty
       return incidents
@@ -251,6 +252,7 @@ extension Words {
     case "unhang": return [.incident(.hang(try next(), isHanging: false))]
     case "firewall": return [.incident(.firewall(try next(), isUp: try isUp()))]
     case "port": return [.incident(.port(try next(), isOpen: try isUp()))]
+    case "route": return [.incident(.route(try next(), isThere: try isUp()))]
     case "spoofing-filter": return [.incident(.spoofingFilter(try next(), isUp: try isUp()))]
     case "manual": return [.incident(.manual(try next(), isThere: try isUp()))]
     case "tracker":
@@ -307,6 +309,7 @@ extension Words {
     case "kill": .kill(node)
     case "stop": .stop(node)
     case "resume": .resume(node)
+    case "overrule": .overrule(node)
     case "flush": .flush(node)
     case "freeze": .freeze(node)
     case "thaw": .thaw(node)

@@ -15,6 +15,7 @@ extension Scenario {
     lines += blueprint.routers.map(\.text)
     for (name, check) in blueprint.checks.sorted(by: { $0.key < $1.key }) {
       lines.append("check \(name) every \(check.interval.text) rise \(check.rise) fall \(check.fall)")
+      if check.isQuorum { lines.append("quorum \(name)") }
     }
     lines += blueprint.clients.map { "client \($0)" }
     lines.append("")

@@ -21,6 +21,8 @@ public enum ExternalEvent: Sendable, Hashable {
   case move(String, to: String)
   /// An admin ends the drain, or the move to this node.
   case resume(String)
+  /// An admin runs `vipctl resume --force`.
+  case overrule(String)
   /// The process, or the whole virtual machine, is paused. Addresses stay until their lease ends, and datagrams are queued.
   case freeze(String)
   /// vipd gets SIGKILL. The host keeps the addresses until their lease ends.
@@ -52,6 +54,8 @@ public enum ExternalEvent: Sendable, Hashable {
   case firewall(String, isUp: Bool)
   /// The service's port accepts connections from other hosts, or no longer. The host's own checks are not affected.
   case port(String, isOpen: Bool)
+  /// The host gets a default route on each of its networks, or loses them. It begins without one, and a boot changes nothing.
+  case route(String, isThere: Bool)
   /// The host's switch port drops its packets from the virtual addresses from now on, or no longer.
   case spoofingFilter(String, isUp: Bool)
   /// Only hosts in the same group can reach each other. A host that is in no group can reach all others.

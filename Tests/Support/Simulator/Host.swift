@@ -37,6 +37,7 @@ public struct Host: Sendable {
   /// Whether other hosts can connect to the service's port.
   var isPortOpen = true
   var hasSpoofingFilter = false
+  var hasDefaultRoutes = false
   var monitoring = Monitoring()
   /// The virtual routers in which vipd is demoted, as the trace has it.
   var demotions: Set<VRID> = []
@@ -109,6 +110,7 @@ public struct Host: Sendable {
     case addresses
     case reload
     case drain(Drain?)
+    case overrule
     /// The monitor's update may be due.
     case monitor
     case move(to: String)
@@ -149,6 +151,7 @@ public struct Host: Sendable {
     manual = []
     drain = nil
     persistedState.demotions = nil
+    persistedState.uplinks = nil
     demotions = []
     replaceHelpers()
     loseProcess()
@@ -214,6 +217,13 @@ extension Host {
     manual =
       isThere
       ? configurations.flatMap(\.addresses).map(\.address).filter { !known.contains($0.ip) } : []
+  }
+
+  func answer(_ queries: [RouteQuery]) -> [Uplink: DefaultRoute] {
+    Dictionary(
+      uniqueKeysWithValues: queries.map(\.uplink).map {
+        ($0, hasDefaultRoutes ? .via(interface: index(of: $0.interface)) : .missing)
+      })
   }
 
   func owns(_ address: IPAddress) -> Bool { ownAddresses.contains { $0.address.ip == address } }

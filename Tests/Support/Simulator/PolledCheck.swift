@@ -6,6 +6,10 @@ public struct PolledCheck: Sendable, Hashable {
   public let interval: Duration
   public let rise: Int
   public let fall: Int
+  /// Whether it asks for a Swarm's quorum. Then `fall` plays the grace period, in which a failed run is only a doubt.
+  public var isQuorum = false
+  /// Whether the last run has passed.
+  private(set) var hasPassed: Bool?
   /// How many of the next runs fail.
   var failingRuns = 0
   private(set) var nextRun = Instant(sinceBoot: .zero)
@@ -21,6 +25,7 @@ public struct PolledCheck: Sendable, Hashable {
 
   mutating func restart(at time: Instant) {
     last = nil
+    hasPassed = nil
     nextRun = time
   }
 
@@ -28,7 +33,7 @@ public struct PolledCheck: Sendable, Hashable {
   mutating func run(at now: Instant) -> TrackerResult {
     let hasPassed = failingRuns == 0
     failingRuns = max(0, failingRuns - 1)
-    let isRepetition = hasPassed == last?.poll?.hasPassed
+    let isRepetition = hasPassed == exchange(&self.hasPassed, with: hasPassed)
     if now >= nextRun || !isRepetition {
       streak = isRepetition ? streak + 1 : 1
       nextRun = now + interval
@@ -36,6 +41,10 @@ public struct PolledCheck: Sendable, Hashable {
     var result = last ?? TrackerResult(isUp: hasPassed)
     if streak >= (hasPassed ? rise : fall) { result.isUp = hasPassed }
     result.poll = TrackerResult.Poll(hasPassed: hasPassed, begin: now, timeout: .milliseconds(100))
+    if isQuorum {
+      result.poll?.hasPassed = hasPassed || result.isUp
+      result.poll?.quorum = hasPassed ? .certain : .doubtful
+    }
     last = result
     return result
   }

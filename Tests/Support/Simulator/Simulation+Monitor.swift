@@ -54,7 +54,7 @@ extension Simulation {
         }
       case .demotion(let demotion, let vrid):
         if !hosts[node].isStopping { handle(.demotion(demotion, in: vrid), on: node) }
-      case .alert, .log, .publish, .serviceStatus: break
+      case .recheck, .alert, .log, .publish, .serviceStatus: break
       }
     }
   }

@@ -178,6 +178,9 @@ extension Simulation {
     case .drain(let name, let isForced): deliver(.drain(Drain(isForced: isForced)), to: networks.number(of: name))
     case .move(let name, let successor): deliver(.move(to: successor), to: networks.number(of: name))
     case .resume(let name): deliver(.drain(nil), to: networks.number(of: name))
+    case .overrule(let name):
+      deliver(.overrule, to: networks.number(of: name))
+      deliver(.drain(nil), to: networks.number(of: name))
     case .freeze(let name): hosts[networks.number(of: name)].isFrozen = true
     case .thaw(let name): thaw(networks.number(of: name))
     case .stall(let name, let duration): hosts[networks.number(of: name)].stalledUntil = now + duration
@@ -191,6 +194,9 @@ extension Simulation {
     case .firewall(let name, let isUp): hosts[networks.number(of: name)].hasFirewall = isUp
     case .port(let name, let isOpen): hosts[networks.number(of: name)].isPortOpen = isOpen
     case .spoofingFilter(let name, let isUp): hosts[networks.number(of: name)].hasSpoofingFilter = isUp
+    case .route(let name, let isThere):
+      hosts[networks.number(of: name)].hasDefaultRoutes = isThere
+      deliver(.addresses, to: networks.number(of: name))
     case .flush(let name): flush(networks.number(of: name))
     case .manual(let name, let isThere):
       let node = networks.number(of: name)
@@ -293,7 +299,7 @@ extension Simulation {
   private mutating func take(_ input: Host.Input, on node: Int) {
     let name = hosts[node].name
     switch input {
-    case .tracker, .run, .link, .reload, .drain, .terminate, .hookProgress: wakeMonitor(on: node)
+    case .tracker, .run, .link, .reload, .drain, .overrule, .terminate, .hookProgress: wakeMonitor(on: node)
     case .datagram, .frame, .envelope, .addresses, .move, .monitor: break
     }
     switch input {
@@ -320,8 +326,10 @@ extension Simulation {
         trace.append(.noticed(name, .tracker(tracker, isUp: reports[tracker] ?? true)))
       }
       handle(.reconfigure(configurations, trackers: reports.mapValues { TrackerResult(isUp: $0) }), on: node)
+    case .overrule:
+      hosts[node].monitoring.monitor.overruleClosedPorts()
+      handle(.overrule, on: node)
     case .drain(let drain):
-      if drain == nil, hosts[node].drain == nil { hosts[node].monitoring.monitor.overruleClosedPorts() }
       hosts[node].drain = drain
       trace.append(.noticed(name, .drained(isForced: drain?.isForced)))
       handle(.drain(drain), on: node)
@@ -371,6 +379,9 @@ extension Simulation {
     reportRefusals(of: directives, on: node)
     if directives.contains(where: \.isJoin) { handle(.notJoined([:]), on: node) }
     if directives.contains(.kernel(.countTraffic)) { handle(.traffic(traffic(of: node)), on: node) }
+    for case .kernel(.lookUpRoutes(let queries)) in directives where !hosts[node].isReconcilerHanging {
+      handle(.defaultRoutes(hosts[node].answer(queries)), on: node, isRoutine: isRoutine)
+    }
     for case .daemon(.recheck(let trackers)) in directives {
       for check in trackers where hosts[node].checks[check] != nil { lineUp(.run(check: check), for: node) }
       for tracker in trackers where hosts[node].checks[tracker] == nil {
@@ -384,19 +395,23 @@ extension Simulation {
   }
 
   private mutating func run(_ check: String, on node: Int) {
-    guard let result = hosts[node].checks[check]?.run(at: now), let poll = result.poll else { return }
+    let hadPassed = hosts[node].checks[check]?.hasPassed
+    guard let result = hosts[node].checks[check]?.run(at: now), let hasPassed = hosts[node].checks[check]?.hasPassed
+    else { return }
     let name = hosts[node].name
     let old = hosts[node].vipd?.conditions.trackers[check]
-    if poll.hasPassed != old?.poll?.hasPassed { trace.append(.polled(name, check: check, hasPassed: poll.hasPassed)) }
+    if hasPassed != hadPassed { trace.append(.polled(name, check: check, hasPassed: hasPassed)) }
     if result.isUp != old?.isUp { trace.append(.noticed(name, .tracker(check, isUp: result.isUp))) }
     if let next = hosts[node].checks[check]?.nextRun { queue.add(.poll(check, node: node), at: next) }
     handle(.tracker(check, result), on: node)
   }
 
-  /// A tracker with the name `backend` counts as polled, although it is no ``PolledCheck``.
+  /// The name of a tracker that counts as polled, although it is no ``PolledCheck``.
+  public static let instantCheck: String = "backend"
+
   private mutating func report(_ tracker: String, isUp: Bool, on node: Int) {
     let poll = TrackerResult.Poll(hasPassed: isUp, begin: now, timeout: .milliseconds(100))
-    handle(.tracker(tracker, TrackerResult(isUp: isUp, poll: tracker == "backend" ? poll : nil)), on: node)
+    handle(.tracker(tracker, TrackerResult(isUp: isUp, poll: tracker == Self.instantCheck ? poll : nil)), on: node)
   }
 
   /// The kernel tells a sender if the host's own firewall has dropped its packet.
@@ -425,7 +440,7 @@ extension Simulation {
     for index in routers.indices {
       let vrid = routers[index].vrid
       dampedUntil[vrid] = routers[index].participation.dampingEnd
-      if routers[index].participation.isRepairUnproven { unrepaired.insert(vrid) }
+      if routers[index].participation.isRepairUnproven || !routers[index].routeGaps.isEmpty { unrepaired.insert(vrid) }
       if routers[index].hasOwnTrouble { hasOwnTrouble = true }
       let isDemoted = routers[index].participation.demotion != nil
       if hosts[node].vipd?.conditions.isStarted == true, isDemoted != hosts[node].demotions.contains(vrid) {
@@ -454,7 +469,8 @@ extension Simulation {
     case .sockets(let directive): perform(directive, on: node, isRoutine: isRoutine)
     case .kernel(.want(let wanted)): hosts[node].wanted = wanted
     case .kernel(.announce(let vrid, let announcements)): hosts[node].announcements.append((vrid, announcements))
-    case .kernel(.join), .kernel(.countTraffic): break  // `handle` reports the result after all directives.
+    // `handle` reports their results after all directives.
+    case .kernel(.join), .kernel(.countTraffic), .kernel(.lookUpRoutes): break
     case .daemon(let directive): perform(directive, on: node)
     case .connections: break  // The simulation has no connections.
     }
@@ -474,7 +490,7 @@ extension Simulation {
 
   private mutating func perform(_ directive: DaemonDirective, on node: Int) {
     switch directive {
-    case .moved, .transition, .membersChanged, .publish: wakeMonitor(on: node)
+    case .moved, .transition, .statusChanged, .publish: wakeMonitor(on: node)
     case .remember, .recheck, .drainEnded, .follow, .repeatHooks, .log: break
     }
     switch directive {
@@ -501,7 +517,7 @@ extension Simulation {
       changeHelper(of: vrid, on: node, isNewOrder: true) { [now] helper in
         helper.repeatHooks(includingAllScripts: includesAllScripts, at: now)
       }
-    case .membersChanged, .log, .publish: break  // The simulation has no log.
+    case .statusChanged, .log, .publish: break  // The simulation has no log.
     }
   }
 }

@@ -60,6 +60,8 @@ struct DemotionChecker: Checker {
     guard let node = model[place.node], let configuration = node.configuration(of: place.vrid) else { return false }
     let checksPass = configuration.trackers.allSatisfy { node.trackers[$0.tracker] == true }
     guard checksPass, !closedNodes.contains(node.name) else { return false }
+    // A check may just have recovered, and the demotion ends only with the monitor's next update.
+    guard model.time - node.lastChange >= .seconds(1) else { return false }
     return model.nodes.contains { peer in
       peer.talks(to: node, in: place.vrid) && node.talks(to: peer, in: place.vrid)
     }
@@ -78,8 +80,9 @@ extension ExternalEvent {
   /// The nodes that this event may make unreachable; nil for all.
   fileprivate var victims: [String]? {
     switch self {
-    case .start, .stop, .drain, .move, .resume, .tracker, .fail, .heal, .quality, .linkQuality, .linkUp, .thaw, .stall,
-      .delay, .attack, .unknownHost, .newHardwareAddress:
+    case .start, .stop, .drain, .move, .resume, .overrule, .tracker, .fail, .heal, .quality, .linkQuality, .linkUp,
+      .thaw, .stall,
+      .delay, .attack, .unknownHost, .newHardwareAddress, .route:
       []
     case .crash(let node), .kill(let node), .freeze(let node), .hang(let node, _), .linkDown(let node),
       .flush(let node), .manual(let node, _), .firewall(let node, _), .port(let node, _), .spoofingFilter(let node, _),

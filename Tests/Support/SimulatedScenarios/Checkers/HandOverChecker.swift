@@ -117,8 +117,8 @@ struct HandOverChecker: Checker {
 
   /// How long a holder that still participates tries plain VRRP before it asks a member; nil if it has no reason to.
   ///
-  /// It does so if a peer's host is up and outranks the candidates, but the holder has not met a vipd there. That
-  /// peer may run keepalived. ElectionRules.md, handover rule
+  /// It does so if a peer's host is up and outranks the candidates, but the holder has not met a vipd there, or an
+  /// attacker has advertised in its name since. That peer may run keepalived. ElectionRules.md, handover rule
   private func plainVRRPAttempt(by name: String, before candidates: [String], _ vrid: VRID, _ model: ClusterModel)
     -> Duration?
   {
@@ -129,7 +129,8 @@ struct HandOverChecker: Checker {
     let hasUnheardBetterPeer = configuration.families[0].peers.contains { peer in
       guard let node = model[peer.node], let priority = peer.healthyPriority else { return false }
       let repliesWithoutVipd = node.hasPower && node.hasLink && !node.isRunning
-      return priority.rawValue > best && repliesWithoutVipd && !model.haveMet(holder, node)
+      let seemsReplaced: Bool = node.linkedPeriods.last?.end.map { $0 < model.forgeryEnd } ?? false
+      return priority.rawValue > best && repliesWithoutVipd && (seemsReplaced || !model.haveMet(holder, node))
     }
     guard hasUnheardBetterPeer else { return nil }
     let interval = configuration.interval.duration

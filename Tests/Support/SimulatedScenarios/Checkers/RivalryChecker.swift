@@ -90,7 +90,9 @@ struct RivalryChecker: Checker {
     else { return }
     let conflict = Conflict(loser: loser.name, winner: winner.name, vrid: vrid)
     guard ends[conflict] == nil else { return }
-    ends[conflict] = model.time + model.worstLatency * 2 + Self.answerDistance
+    // A winner that still takes the loser for deaf does not respond, so its next regular advertisement decides.
+    let wait: Duration = model.time < model.hearingEnd ? model.longestInterval : .zero
+    ends[conflict] = model.time + model.worstLatency * 2 + Self.answerDistance + wait
   }
 
   private mutating func overdue(_ model: ClusterModel) -> [String] {
