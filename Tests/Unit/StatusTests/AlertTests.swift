@@ -27,6 +27,39 @@ struct AlertTests {
     }
   }
 
+  @Test("A node does not rely on an earlier one that restarts again and again")
+  func restartingSender() {
+    var local = swarm1()
+    local.nodeNames = ["swarm2", "swarm1", "swarm3"]
+    local.peers[0].restartsRepeatedly = true
+    #expect(view(local: local).isAlertSender)
+  }
+
+  @Test("A node answers for a later node's new alert, and for that of an earlier node once it is gone")
+  func peerAlerts() {
+    func peers(_ earlier: UInt64?, _ later: UInt64?, age: Duration = .zero) -> PeerAlerts {
+      var local = swarm1()
+      local.nodeNames = ["swarm2", "swarm1", "swarm3"]
+      var reports = ["swarm2": report(priority: 150, age: age), "swarm3": report(priority: 100, age: age)]
+      reports["swarm2"]?.lastAlert = earlier.map { LastAlert(digest: $0, deliveries: 1) }
+      reports["swarm3"]?.lastAlert = later.map { LastAlert(digest: $0, deliveries: 1) }
+      return PeerAlerts(clusterView(local, reports: reports).cluster)
+    }
+    let old = peers(1, 2)
+    #expect(old.digests(since: old) == [] && peers(3, 4).digests(since: old) == [4])
+    #expect(peers(nil, nil).digests(since: old) == [1])
+    let silent = peers(1, 2, age: .seconds(9))
+    #expect(silent.digests(since: old) == [1] && old.digests(since: silent) == [])
+  }
+
+  @Test("The last alert reaches the other nodes")
+  func lastAlertOnTheWire() {
+    var message = ReportMessage(report: swarm1().report)
+    #expect(ReportMessage(decoding: message.encoded)?.lastAlert == nil)
+    message.lastAlert = LastAlert(digest: 0, deliveries: 2)
+    #expect(ReportMessage(decoding: message.encoded)?.lastAlert == message.lastAlert)
+  }
+
   @Test("A failed alert is a warning, but not in alerts")
   func failedAlert() {
     let failing = view([Problem(.failedAlert, "refused")])

@@ -11,6 +11,8 @@ struct AlertTimingTests {
     case notSender, deliveryFails, deliveryHangs, stalled
     /// The receiver refuses the message, with this `Retry-After`.
     case rateLimited(seconds: Int)
+    /// Another node has just sent this state.
+    case afterForeignMessage(State)
   }
 
   /// A time in which the cluster has one state. Without a circumstance, this node is the sender, and can deliver.
@@ -61,27 +63,17 @@ struct AlertTimingTests {
       "the sender restarts, and this node stands in briefly",
       [Span(.ok, for: 20, .notSender), Span(.warning, for: 5), Span(.ok, for: 50, .notSender)], sends: [:]),
     Row(
-      "a former sender reports one more change",
-      [
-        Span(.warning, for: 20), Span(.warning, for: 50, .notSender), Span(.ok, for: 40, .notSender),
-        Span(.otherWarning, for: 50, .notSender),
-      ], sends: [15: .warning, 85: .ok]),
+      "a former sender sends nothing",
+      [Span(.warning, for: 20), Span(.warning, for: 50, .notSender), Span(.ok, for: 40, .notSender)],
+      sends: [15: .warning]),
     Row(
-      "a former sender corrects a passing state",
-      [
-        Span(.warning, for: 20), Span(.ok, for: 11, .notSender), Span(.critical, for: 7, .notSender),
-        Span(.ok, for: 40, .notSender), Span(.otherWarning, for: 50, .notSender),
-      ], sends: [15: .warning, 35: .critical, 53: .ok]),
-    Row(
-      "its message must stay true without a break",
-      [
-        Span(.warning, for: 20), Span(.ok, for: 25, .notSender), Span(.otherWarning, for: 5, .notSender),
-        Span(.ok, for: 12, .notSender), Span(.otherWarning, for: 20, .notSender),
-      ], sends: [15: .warning, 35: .ok, 77: .otherWarning]),
+      "another node's message is corrected",
+      [Span(.ok, for: 20), Span(.ok, for: 100, .afterForeignMessage(.warning))], sends: [15: .ok, 35: .ok]),
+    Row("unless it is true", [Span(.ok, for: 20), Span(.ok, for: 100, .afterForeignMessage(.ok))], sends: [15: .ok]),
     Row(
       "a node that is the sender again cannot know the last message",
       [Span(.warning, for: 20), Span(.ok, for: 14, .notSender), Span(.warning, for: 20)],
-      sends: [15: .warning, 35: .warning]),
+      sends: [15: .warning, 49: .warning]),
     Row(
       "retries have the present status",
       [Span(.ok, for: 20), Span(.warning, for: 35, .deliveryFails), Span(.otherWarning, for: 30)],
@@ -162,7 +154,7 @@ struct AlertTimingTests {
       ], sends: [215: .critical]),
     Row(
       "a new sender, whose own last message is obsolete",
-      [Span(.otherWarning, for: 400, .notSender), Span(.warning, for: 20)], sends: [500: .otherWarning, 615: .warning]),
+      [Span(.otherWarning, for: 400, .notSender), Span(.warning, for: 20)], sends: [615: .warning]),
   ]
 
   @Test("After ten messages in an hour, only a worse level is sent promptly", arguments: throttledRows)
@@ -187,8 +179,11 @@ struct AlertTimingTests {
     for span in timeline {
       defer { begin += span.seconds }
       if span.circumstance == .stalled {
-        if .seconds(span.seconds) >= AlertRule.minStall { rule.recordStall() }
+        if .seconds(span.seconds) >= AlertRule.minStall { rule.recordForeignMessage(digest: nil) }
         continue
+      }
+      if case .afterForeignMessage(let sent) = span.circumstance {
+        rule.recordForeignMessage(digest: alertState(sent, text: "elsewhere").digest)
       }
       let state = alertState(span.state, text: "since \(begin)")
       for second in begin..<begin + span.seconds {

@@ -24,21 +24,26 @@ struct LastAlertTests {
   }
 }
 
-/// One node's rule, and what happens to its vipd.
+/// One node's rules, and what happens to its vipd.
 private struct AlertingNode {
   enum Condition: Equatable {
     case running, dead
     case stalled(since: Int)
   }
 
-  var condition = Condition.running
-  var rule = AlertRule()
+  static let receiver = AlertRules.Receiver(digest: "a", cluster: "web", destination: "phone")
+
+  var condition: Condition
+  var rules = AlertRules()
   var hasUplink = true
-  /// The number of messages that this run of vipd has delivered.
-  var deliveries = 0
+
+  init(condition: Condition = .running) {
+    self.condition = condition
+    rules.use([Self.receiver])
+  }
 
   mutating func resume(at second: Int) {
-    if case .stalled(let since) = condition, .seconds(second - since) >= AlertRule.minStall { rule.recordStall() }
+    if case .stalled(let since) = condition, .seconds(second - since) >= AlertRule.minStall { rules.recordStall() }
     condition = .running
   }
 }
@@ -59,19 +64,14 @@ private struct AlertingCluster {
   private var nodes = Array(repeating: AlertingNode(), count: 3)
   private var serviceFault = 0
   private var second = 0
-  private var lastMessage: (state: AlertState, author: Int)?
+  private var lastMessage: AlertState?
 
   init(seed: UInt64) { random = SplitMix64(seed: seed) }
 
-  var isLastMessageTrue: Bool { lastMessage?.state == state }
+  var isLastMessageTrue: Bool { lastMessage == state }
 
-  /// Whether a documented limit applies: a node is throttled, or the last message's author cannot correct it.
-  var isExempt: Bool {
-    if nodes.contains(where: { $0.deliveries >= 10 }) { return true }
-    guard let lastMessage else { return false }
-    let hasAuthorExited = nodes[lastMessage.author].deliveries == 0
-    return hasAuthorExited
-  }
+  /// Whether a documented limit applies: a node is throttled.
+  var isExempt: Bool { nodes.contains { $0.rules.lastAlert?.deliveries ?? 0 >= 10 } }
 
   private var state: AlertState {
     let absent = nodes.indices.filter { nodes[$0].condition != .running }
@@ -119,13 +119,14 @@ private struct AlertingCluster {
     for _ in 0..<seconds {
       var isSender = true
       for index in nodes.indices where nodes[index].condition == .running {
-        let keepsCounting = second > noticesAt[index] && nodes[index].rule.isCounting
+        let keepsCounting = second > noticesAt[index] && nodes[index].rules.isCounting
         if second == noticesAt[index] || keepsCounting {
-          let failure = nodes[index].rule.failure
+          let reported = (nodes[index].rules.problems, nodes[index].rules.lastAlert)
           evaluate(state, on: index, isSender: isSender)
-          if nodes[index].rule.failure != failure { noticesAt = nodes.map { _ in second + 1 } }
+          let hasNews = reported != (nodes[index].rules.problems, nodes[index].rules.lastAlert)
+          if hasNews { noticesAt = nodes.indices.map { $0 > index ? second : second + 1 } }
         }
-        if nodes[index].rule.failure == nil { isSender = false }
+        if nodes[index].rules.problems.isEmpty { isSender = false }
       }
       second += 1
     }
@@ -133,11 +134,14 @@ private struct AlertingCluster {
 
   private mutating func evaluate(_ state: AlertState, on index: Int, isSender: Bool) {
     let now = Instant(sinceBoot: .seconds(second))
-    guard nodes[index].rule.evaluate(state, isSender: isSender, at: now) else { return }
-    let isDelivered = nodes[index].hasUplink
-    nodes[index].rule.finishDelivery(failure: isDelivered ? nil : "no route", at: now)
-    guard isDelivered else { return }
-    nodes[index].deliveries += 1
-    lastMessage = (state, index)
+    var peers = PeerAlerts()
+    for other in 0..<index where nodes[other].condition == .running {
+      peers.earlier["\(other)"] = nodes[other].rules.lastAlert
+    }
+    for other in nodes.indices.dropFirst(index + 1) { peers.later["\(other)"] = nodes[other].rules.lastAlert }
+    guard nodes[index].rules.evaluate(state, isSender: isSender, peers: peers, at: now) == [0] else { return }
+    let failure = nodes[index].hasUplink ? nil : "no route"
+    _ = nodes[index].rules.finishDelivery(to: AlertingNode.receiver, failure: failure, retryAfter: .zero, at: now)
+    if failure == nil { lastMessage = state }
   }
 }

@@ -31,6 +31,16 @@ public struct AlertState: Sendable, Equatable {
     problems = Set(identities)
     for address in summary.addresses { holders[address.virtualRouter] = address.holders }
   }
+
+  /// The same on all nodes that see this state.
+  var digest: UInt64 {
+    let places: [[String]] = holders.map { router, nodes in [router] + nodes }
+    let faults: [[String]] = problems.map { problem in
+      [problem.kind.rawValue, problem.node ?? "", problem.virtualRouter ?? "", problem.subject ?? ""]
+    }
+    let lines: [String] = (places + faults).map { $0.joined(separator: "\t") }.sorted()
+    return ([level.rawValue] + lines).joined(separator: "\n").utf8.fnv1aHash
+  }
 }
 
 /// The values of an alert's placeholders. vipd sends them to a helper as JSON.
@@ -107,10 +117,10 @@ public struct AlertMessage: Codable, Sendable, Hashable {
 
 extension ClusterView {
   /// Whether this node sends alerts. It defers to any live node that is listed earlier in the configuration, has the
-  /// same configuration, is not in a crash loop, and can deliver alerts.
+  /// same configuration, can deliver alerts, and does not restart so often that it might never send one.
   public var isAlertSender: Bool {
     let earlierNodes = cluster.liveNodes.prefix { $0.name != cluster.local.name }
-    let stableNodes = earlierNodes.filter { cluster.local.peer($0.name)?.isInCrashLoop != true }
+    let stableNodes = earlierNodes.filter { cluster.local.peer($0.name)?.restartsRepeatedly != true }
     return !stableNodes.map(\.known.report).contains { report in
       let canDeliver = !report.health.problems.contains { $0.kind == .failedAlert }
       return canDeliver && report.digest == cluster.local.report.digest

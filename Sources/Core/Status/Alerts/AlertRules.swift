@@ -18,6 +18,9 @@ public struct AlertRules: Sendable {
   }
 
   private var entries: [(receiver: Receiver, rule: AlertRule)] = []
+  private var peers: PeerAlerts = PeerAlerts()
+  /// For this node's report; nil until it has sent something.
+  private(set) var lastAlert: LastAlert?
 
   /// A warning for each receiver whose last delivery has failed.
   public var problems: [Problem] {
@@ -37,7 +40,7 @@ public struct AlertRules: Sendable {
 
   /// Makes a sender send again, because another node may have sent in its place. See ``AlertRule/minStall``.
   public mutating func recordStall() {
-    for index in entries.indices { entries[index].rule.recordStall() }
+    for index in entries.indices { entries[index].rule.recordForeignMessage(digest: nil) }
   }
 
   /// - Returns: Whether the delivery before this one had failed.
@@ -45,18 +48,29 @@ public struct AlertRules: Sendable {
     -> Bool
   {
     guard let index = entries.firstIndex(where: { $0.receiver == receiver }) else { return false }
+    if failure == nil { lastAlert?.deliveries += 1 }
     defer { entries[index].rule.finishDelivery(failure: failure, retryAfter: retryAfter, at: now) }
     return entries[index].rule.failure != nil
   }
 
   mutating func dueAlerts(in view: ClusterView, at now: Instant) -> [ClusterMonitor.Directive] {
     guard !entries.isEmpty else { return [] }
-    let state = AlertState(view)
-    let isSender = view.isAlertSender
-    return entries.indices.compactMap { index in
-      guard entries[index].rule.evaluate(state, isSender: isSender, at: now) else { return nil }
+    let due: [Int] = evaluate(AlertState(view), isSender: view.isAlertSender, peers: PeerAlerts(view.cluster), at: now)
+    return due.map { index in
       let (receiver, rule) = entries[index]
       return .alert(AlertMessage(view, cluster: receiver.cluster, after: rule.lastDelivered), to: receiver)
     }
+  }
+
+  /// - Returns: The positions of the receivers that must get the present status now.
+  mutating func evaluate(_ state: AlertState, isSender: Bool, peers: PeerAlerts, at now: Instant) -> [Int] {
+    let foreign: [UInt64] = peers.digests(since: exchange(&self.peers, with: peers))
+    var due: [Int] = []
+    for index in entries.indices {
+      for digest in foreign { entries[index].rule.recordForeignMessage(digest: digest) }
+      if entries[index].rule.evaluate(state, isSender: isSender, at: now) { due.append(index) }
+    }
+    if !due.isEmpty { lastAlert = LastAlert(digest: state.digest, deliveries: lastAlert?.deliveries ?? 0) }
+    return due
   }
 }

@@ -1,3 +1,4 @@
+import Glibc
 import Status
 import TestTraits
 import Testbed
@@ -61,6 +62,19 @@ struct AlertTests {
         try !cluster.vipctl("status", on: "n3").output.contains("alert")
       }
       #expect(!phone.messages.joined().contains("alert"))
+    }
+  }
+
+  @Test("While the first node restarts every 10 s, the second one reports a fault")
+  func restartingSender() async throws {
+    try await Phone.with(example: "ntfy.sh") { cluster, phone in
+      try cluster["n3"].perform("touch /run/broken")
+      for _ in 0..<4 {
+        try cluster.daemon("n1").send(SIGUSR2)
+        try await cluster.startAgain("n1")
+        try await Task.sleep(for: .seconds(10))
+      }
+      #expect(phone.messages.last?.contains(/proxy fails on n3.*Reported by n2/) == true, "\(phone.messages)")
     }
   }
 
