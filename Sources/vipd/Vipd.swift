@@ -47,7 +47,12 @@ struct Vipd: ParsableCommand {
   @Option(help: .private)
   var helper: HelperKind?
 
+  /// For vipd-file@.service.
+  @Flag(help: .private)
+  var sendClusterFile: Bool = false
+
   func run() throws {
+    if sendClusterFile { return try PrivateClusterFile.send() }
     let source = ClusterSource(file: config)
     if let helper { throw ExitCode(Helper.main(helper, source: source)) }
     let daemon = Daemon(source, node: node, control: control, logLevel: logLevel)

@@ -4,6 +4,7 @@
 // the new target role whenever the virtual router's role changes.
 
 import Configuration
+import NetworkTypes
 import RouterTypes
 import VRRP
 
@@ -29,6 +30,8 @@ public struct TargetRole: Codable, Sendable {
   /// How often the addresses were installed again in this role. Each time, all scripts run again. It is optional
   /// because the message to a helper may omit it; nil counts as 0.
   public var reinstallations: Int?
+  /// The addresses of the cluster file that this node leaves out, and that hooks are not told of.
+  public var withheldAddresses: Set<IPAddress>?
   /// How long the addresses stay in the kernel if vipd exits or hangs; nil if they do not expire.
   public var lease: Duration?
   /// The path of vipd's control socket. When the lease expires, the helper uses it to check whether a new vipd has

@@ -1,5 +1,6 @@
 import Configuration
 import Failover
+import NetworkTypes
 import TextOutput
 
 /// What survives a restart of vipd, and the format of `state.json`: one line of JSON.
@@ -20,9 +21,11 @@ struct SavedState: Encodable, Sendable, Hashable {
   var hookRoles: SavedHookRoles?
   /// The targets of `verify` that answered. They outlast a boot, or `failover` could not act after all nodes lost power.
   var reachedTargets: Set<String>?
+  /// The new virtual addresses for which a reload was refused, because another host has them.
+  var refusedAddresses: Set<IPAddress>?
 
   private enum CodingKeys: String, CodingKey {
-    case version, boot, drain, members, meshServices, hookRoles, reachedTargets
+    case version, boot, drain, members, meshServices, hookRoles, reachedTargets, refusedAddresses
   }
 }
 
@@ -53,6 +56,7 @@ extension SavedState {
       state.meshServices = read(.meshServices, in: file, "the services in Swarm's routing mesh")
       state.hookRoles = read(.hookRoles, in: file, "which scripts have run")
       state.reachedTargets = read(.reachedTargets, in: file, "which addresses `verify` has reached")
+      state.refusedAddresses = read(.refusedAddresses, in: file, "which addresses a reload has refused")
       guard file.contains(.members) else { return }
       guard let members = try? file.nestedContainer(keyedBy: PersistedState.CodingKeys.self, forKey: .members) else {
         losses.append("all that this node knew about the members")
@@ -64,6 +68,9 @@ extension SavedState {
       persistedState.isComplete = read(.isComplete, in: members, "whether all members were seen") ?? false
       persistedState.pinned = read(.pinned, in: members, "a `vipctl move` to this node")
       persistedState.demotions = read(.demotions, in: members, "a demotion, which has now ended")
+      persistedState.uplinks = read(.uplinks, in: members, "which default routes the host has had")
+      persistedState.heldAddresses = read(.heldAddresses, in: members, "which addresses have had a holder")
+      persistedState.staticCopies = read(.staticCopies, in: members, "which static addresses this host must give up")
       state.members = persistedState
     }
 

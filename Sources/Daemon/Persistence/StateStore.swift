@@ -13,10 +13,11 @@ final class StateStore {
     self.storage = storage
     self.logger = logger
     state = storage?.load() ?? SavedState()
-    // A boot has ended all roles and demotions.
+    // A boot has ended all roles and demotions, and may have brought another network configuration.
     if !isFromThisBoot {
       state.hookRoles = nil
       state.members?.demotions = nil
+      state.members?.uplinks = nil
     }
   }
 

@@ -36,7 +36,8 @@ struct CheckTrial {
   private var verdict: String {
     if passes { return "passes" }
     var detail = report?.detail ?? "it has no result"
-    if report?.isHelperFault != true, let advice = check.privilegeAdvice { detail += " (\(advice))" }
+    let hasKnownCause: Bool = report?.isHelperFault == true || report?.needsNoPrivileges == true
+    if !hasKnownCause, let advice = check.privilegeAdvice { detail += " (\(advice))" }
     if isMeantToFail { return "does not pass on this node: \(detail)" }
     return "\(makesThingsWorse ? "now" : "still") fails: \(detail)"
   }

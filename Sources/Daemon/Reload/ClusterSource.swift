@@ -10,6 +10,7 @@ public struct ClusterSource: Sendable {
   /// The cluster file's path.
   private(set) var path: String
   let keyFile: KeyFile
+  private let privateFile: PrivateClusterFile = PrivateClusterFile()
   /// Whether vipd was started as root. The next vipd can then open files that this one no longer can.
   private let startsAsRoot = geteuid() == 0
 
@@ -23,6 +24,9 @@ public struct ClusterSource: Sendable {
     do throws(UnreadableFile) {
       return try ClusterFile.bytes(ofFileAt: path)
     } catch {
+      if error.code == EACCES, PrivateClusterFile.isOffered(for: path), let sent = privateFile.contents() {
+        return sent
+      }
       throw LoadFailure(clusterFile: error)
     }
   }
@@ -66,7 +70,9 @@ public struct ClusterSource: Sendable {
   /// How the files on disk differ from those that vipd has loaded.
   enum DiskState: Equatable {
     case unchanged
-    case edited
+    case edited(ClusterConfiguration)
+    /// The cluster file was edited, and the next vipd could not load it.
+    case invalid
     /// Files must be restored. That comes before any edit, because a reload would fail.
     case unreadable([Problem])
   }
@@ -76,8 +82,37 @@ public struct ClusterSource: Sendable {
     await WorkerThread.reader.run {
       let problems = accepted.requiredFiles.compactMap { $0.examine(startsAsRoot: startsAsRoot) }
       guard problems.isEmpty else { return .unreadable(problems) }
-      guard let present = try? contents() else { return .unchanged }
-      return present == accepted.contents ? .unchanged : .edited
+      let present: [UInt8]
+      do throws(LoadFailure) {
+        present = try contents()
+      } catch {
+        return state(after: error)
+      }
+      guard present != accepted.contents else { return stateOfKeys(in: accepted) }
+      do throws(LoadFailure) {
+        return .edited(try LoadedConfiguration(self).cluster)
+      } catch {
+        guard mayPassAtStart(error), let cluster = parse(present).configuration else { return .invalid }
+        return .edited(cluster)
+      }
     }
   }
+
+  /// Reads the keys again, without the cost of parsing the cluster file.
+  private func stateOfKeys(in accepted: LoadedConfiguration) -> DiskState {
+    do throws(LoadFailure) {
+      _ = try keyFile.read()
+      for (id, source) in accepted.signingSources { _ = try Credentials.key(id, from: source) }
+      return .unchanged
+    } catch {
+      return state(after: error)
+    }
+  }
+
+  private func state(after failure: LoadFailure) -> DiskState {
+    mayPassAtStart(failure) ? .unchanged : .unreadable([Problem(.unreadableFile, "a restart would fail: \(failure)")])
+  }
+
+  /// Root may be able to read a secret that this vipd cannot.
+  private func mayPassAtStart(_ failure: LoadFailure) -> Bool { !failure.isMistake || startsAsRoot && failure.isDenied }
 }

@@ -79,7 +79,7 @@ enum Credentials {
     }
   }
 
-  private static func key(_ id: Int, from source: SigningEntry.Source) throws(LoadFailure) -> [UInt8] {
+  static func key(_ id: Int, from source: SigningEntry.Source) throws(LoadFailure) -> [UInt8] {
     let subject = "signing: key \(id)"
     let text: [UInt8]
     switch source {

@@ -11,10 +11,13 @@ struct LoadFailure: Error, CustomStringConvertible {
   private(set) var description: String
   /// Whether an admin must correct the configuration. Otherwise the host has failed, and another attempt may succeed.
   let isMistake: Bool
+  /// Whether vipd lacks the permission to read a file.
+  let isDenied: Bool
 
   /// - Parameter code: the `errno` of the system call that has failed, if any.
   init(_ description: String, code: CInt? = nil) {
     self.description = description
+    isDenied = code == EACCES
     isMistake = if let code { Self.mistakes.contains(code) } else { true }
   }
 

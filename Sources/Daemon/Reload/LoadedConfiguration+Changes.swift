@@ -14,6 +14,7 @@ extension LoadedConfiguration {
   func changes(since old: LoadedConfiguration, on node: NodeName) -> [String] {
     var changes = [routerChanges(since: old.cluster, on: node)]
     changes += cluster.addressChanges(since: old.cluster)
+    changes += skippedHooks(since: old.cluster, on: node)
     let names = cluster.nodes.map(\.name)
     let oldNames = old.cluster.nodes.map(\.name)
     changes += oldNames.filter { !names.contains($0) }.map { "removed the node \($0)" }
@@ -25,6 +26,17 @@ extension LoadedConfiguration {
   func lossOfKey(since old: LoadedConfiguration) -> String? {
     guard let path = old.key.path, key.keys == nil, cluster.needsKey else { return nil }
     return "the cluster key \(path) is gone (restore it, for example from another node)"
+  }
+
+  /// A phrase for each virtual router that gets a new address, and has hooks that a reload does not repeat.
+  private func skippedHooks(since oldCluster: ClusterConfiguration, on node: NodeName) -> [String] {
+    cluster.virtualRouters.compactMap { new in
+      guard let old = oldCluster.virtualRouters.first(where: { $0.vrid == new.vrid }),
+        !Set(new.addresses.map(\.ip)).isSubset(of: old.addresses.map(\.ip)),
+        new.notify.contains(where: { $0.runsOnce && $0.runs(on: node) && old.notify.contains($0) })
+      else { return nil }
+      return "\(new.name): hooks without `retry` will not run for the new address until the next move"
+    }
   }
 
   private var keyInUse: String {

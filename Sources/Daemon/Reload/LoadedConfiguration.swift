@@ -18,6 +18,8 @@ struct LoadedConfiguration: Sendable {
   private var hostWarnings: [String] = []
   var key: KeyFile.Reading
   var requiredFiles: [RequiredFile]
+  /// Where the signing keys were read, by their IDs.
+  let signingSources: [Int: SigningEntry.Source]
 
   /// Reads and checks the file.
   init(_ source: ClusterSource) throws(LoadFailure) {
@@ -31,6 +33,7 @@ struct LoadedConfiguration: Sendable {
     }
     // Filling in the keys replaces their paths.
     let signingPaths = Set(cluster.signing?.files ?? []).sorted()
+    signingSources = cluster.signing?.sources ?? [:]
     try Credentials.fill(&cluster)
     digest = outcome.digest
     fileWarnings = outcome.diagnostics.filter { $0.severity == .warning }

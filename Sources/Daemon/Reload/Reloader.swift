@@ -13,16 +13,13 @@ import TextOutput
 /// Reads the cluster file again, and tries it. A file that is invalid, or would make things worse, is rejected, and the
 /// current one stays in effect.
 final class Reloader {
-  private static let editCheckInterval = Duration.seconds(10)
-
   private(set) var isReloading = false
   /// What is in effect.
   private var accepted: LoadedConfiguration
   /// Why the last reload has failed; nil if it has succeeded.
   private(set) var lastRejection: String?
-  private var diskState = ClusterSource.DiskState.unchanged
-  /// Nil while a check waits for the disk.
-  private var nextEditCheck: Instant? = Instant.now() + Reloader.editCheckInterval
+  let disk: DiskWatch
+  let refusedAddresses: RefusedAddresses
 
   /// The settings with which the control server has started.
   private let runningControl: ClusterConfiguration.Control
@@ -45,6 +42,8 @@ final class Reloader {
     self.alerts = alerts
     self.allowsRoot = allowsRoot
     accepted = loaded
+    disk = DiskWatch(context, source: source, accepted: loaded)
+    refusedAddresses = RefusedAddresses(context)
     runningControl = loaded.cluster.control
   }
 
@@ -55,17 +54,6 @@ final class Reloader {
   var publicDigest: PublicDigest { accepted.publicDigest }
   /// What is wrong with the cluster key, as of the last reload.
   var keyProblem: Problem? { accepted.key.problem }
-
-  /// What would go wrong if vipd or a helper restarted now, and read the files on disk.
-  var diskProblems: [Problem] {
-    switch diskState {
-    case .unreadable(let problems): return problems
-    case .edited where lastRejection == nil:
-      let text = "\(source.path) was edited but not reloaded, so a restart or a reboot would apply it untried"
-      return [Problem(.notReloaded, text, advice: "run `vipctl reload`, or undo the edit")]
-    case .edited, .unchanged: return []
-    }
-  }
 
   /// The problem that the file has changes that a reload cannot apply; nil if it has none.
   var pendingRestart: Problem? { pendingRestart(for: context.cluster) }
@@ -96,23 +84,48 @@ final class Reloader {
     if request.isDryRun { return try await dryRun(request) }
     do throws(ControlFailure) {
       let loaded = try await source.load()
-      let plan = try await trial(of: loaded, request)
+      let (plan, addressesInUse) = try await trial(of: loaded, request)
       guard plan.verdict != .refused else {
+        disk.recordRefusal(of: loaded.cluster)
+        refusedAddresses.remember(addressesInUse)
         let cure = "correct that before vipd restarts, and reload again (`vipctl reload --force` applies it anyway)"
         let causes = plan.refusals.joined(separator: "; ")
         throw ControlFailure("\(source.path) is not applied: \(causes); \(cure)", plan: plan)
       }
       lastRejection = nil
-      diskState = .unchanged
       let message = (plan.changes + plan.checks.map(\.text)).joined(separator: "; ")
       apply(loaded)
+      if !addressesInUse.isEmpty { driver.submit(.cede(addressesInUse)) }
       context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
       await driver.waitForKernel()
       return ControlConfirmation(message, plan: plan)
     } catch {
-      reject(because: error.error)
+      if Task.isCancelled { endTrial() } else { reject(because: error.error) }
       throw error
     }
+  }
+
+  /// Compares the files on disk with those in effect. A rejection ends when its edit is undone.
+  nonisolated(nonsending) func examineDisk() async {
+    let rejection: String? = lastRejection
+    await disk.examine()
+    guard disk.isUnchanged, context.withheldAddresses.isEmpty, rejection != nil, rejection == lastRejection else {
+      return
+    }
+    lastRejection = nil
+    context.reporter.statusChanged()
+  }
+
+  /// Takes the withheld addresses that no other host has any more.
+  nonisolated(nonsending) func probeWithheldAddresses() async {
+    let free: Set<IPAddress> = await refusedAddresses.probe()
+    guard !free.isEmpty, !isReloading, !context.isStopping, !context.isRestarting else { return }
+    let names: [String] = free.sorted().map(\.description)
+    context.reporter.announce(.configuration, "no other host has \(names.inWords) any more")
+    let stillRefused: Set<IPAddress> = context.store.state.refusedAddresses?.subtracting(free) ?? []
+    context.withheldAddresses.subtract(free)
+    refusedAddresses.remember(stillRefused)
+    reconfigure()
   }
 
   /// Throws if the cluster file or a key on disk is unreadable, or differs from the one in effect. A package upgrade
@@ -125,9 +138,10 @@ final class Reloader {
       throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
     }
     let loaded = try await source.load(isStaged: request.isStaged)
-    let plan = try await trial(of: loaded, request)
+    let plan = try await trial(of: loaded, request).plan
     guard plan.verdict == .unchanged else {
-      let subject = loaded.digest == digest ? "a key or a password" : source.path
+      let isSameFile: Bool = loaded.digest == digest
+      let subject: String = isSameFile && context.withheldAddresses.isEmpty ? "a key or a password" : source.path
       let outlook = plan.verdict == .refused ? "a reload would refuse it" : "`vipctl reload` would apply it"
       throw ControlFailure("\(subject) was changed, and has not been reloaded (\(outlook))", plan: plan)
     }
@@ -138,13 +152,14 @@ final class Reloader {
   ///
   /// - Throws: If the running daemon cannot apply the file, even by force.
   private nonisolated(nonsending) func trial(of loaded: LoadedConfiguration, _ request: ReloadRequest)
-    async throws(ControlFailure) -> ReloadPlan
+    async throws(ControlFailure) -> (plan: ReloadPlan, addressesInUse: Set<IPAddress>)
   {
     let file = loaded.cluster
     try requireHelpers(for: file)
     try validateAndWidenFilter(file)
-    let takenAddresses = await AddressInUse(new: file, context).refusals()
+    let findings: [AddressInUse.Finding] = await findAddressesInUse(in: file)
     await trackers.checkCandidates(of: file)
+    guard !Task.isCancelled else { throw ControlFailure("the reload was interrupted, and has changed nothing") }
     try context.requireRunning()
     // Again, because the host may have changed in the meantime.
     try validateAndWidenFilter(file)
@@ -156,13 +171,13 @@ final class Reloader {
     plan.changes += [absence(in: file)?.sentence, pendingRestart(for: file)?.text].compactMap(\.self)
     if request.isDryRun { plan.settings = file.settingChanges(since: accepted.cluster) }
     plan.checks = checks.map(\.result)
-    plan.refusals = takenAddresses + checks.filter(\.makesThingsWorse).map(\.result.text)
+    plan.refusals = findings.map(\.refusal) + checks.filter(\.makesThingsWorse).map(\.result.text)
     if let loss = loaded.lossOfKey(since: accepted) { plan.refusals.append(loss) }
     plan.needsRestart = pendingRestart(for: file) != nil
     plan.warnings = loaded.labeledWarnings
-    if loaded.isEquivalent(to: accepted) {
+    if loaded.isEquivalent(to: accepted), context.withheldAddresses.isEmpty {
       plan.verdict = .unchanged
-      return plan
+      return (plan, [])
     }
     let moves = forecast.moves(
       under: file.virtualRouters(for: context.name), remaining: file.virtualRouters.map(\.name.rawValue))
@@ -171,20 +186,18 @@ final class Reloader {
     let hasExcusedFailure = plan.refusals.isEmpty && plan.checks.contains { !$0.passes }
     if hasExcusedFailure { plan.refusals = moves.filter(\.isLoss).map(\.description) }
     plan.verdict = plan.refusals.isEmpty || request.isForced ? .accepted : .refused
-    return plan
+    return (plan, Set(findings.map(\.address)))
   }
 
-  /// Whether ``checkForEdits()`` must be called now.
-  func takeDueEditCheck(at now: Instant) -> Bool { nextEditCheck.takeIfDue(at: now) }
-
-  nonisolated(nonsending) func checkForEdits() async {
-    let compared = accepted
-    let found = await source.diskState(since: compared)
-    nextEditCheck = .now() + Self.editCheckInterval
-    let isOutdated = isReloading || compared.digest != digest || compared.requiredFiles != accepted.requiredFiles
-    guard !isOutdated, found != diskState else { return }
-    diskState = found
-    context.reporter.statusChanged()
+  private nonisolated(nonsending) func findAddressesInUse(in file: ClusterConfiguration) async -> [AddressInUse.Finding]
+  {
+    let search: AddressInUse = AddressInUse(new: file, context)
+    do {
+      return try await search.findings()
+    } catch {
+      context.reporter.logger.warning("cannot check whether another host has a new virtual address: \(error)")
+      return search.ownCopies
+    }
   }
 
   /// Throws if `file` has a job for a helper that cannot be started. Its checks would fail, and move the address.
@@ -229,6 +242,7 @@ final class Reloader {
   private func reject(because reason: String) {
     endTrial()
     lastRejection = reason
+    disk.recordRejection()
     let message = "\(source.path): rejected, keeping the current configuration:"
     context.reporter.logger.error("\(message)\n\(reason)")
     context.reporter.publish(.configuration, "\(message) \(ProgramOutput.quoted(reason))")
@@ -237,13 +251,20 @@ final class Reloader {
   private func apply(_ loaded: LoadedConfiguration) {
     context.use(loaded)
     accepted = loaded
+    disk.recordReload(of: loaded)
+    context.withheldAddresses = []
+    refusedAddresses.remember([])
+    reconfigure()
+    alerts.applyConfiguration()
+    for warning in loaded.warnings { context.reporter.logger.warning("\(warning)") }
+  }
+
+  private func reconfigure() {
     driver.batch {
-      if loaded.key.keys != driver.node.members.keys { driver.submit(.keys(loaded.key.keys)) }
+      if accepted.key.keys != driver.node.members.keys { driver.submit(.keys(accepted.key.keys)) }
       trackers.promoteCandidates()
       driver.submit(.reconfigure(context.ownRouters, trackers: trackers.results))
       hooks.applyConfiguration(because: "the cluster file has changed")
     }
-    alerts.applyConfiguration()
-    for warning in loaded.warnings { context.reporter.logger.warning("\(warning)") }
   }
 }

@@ -4,7 +4,7 @@ import NetworkTypes
 import RouterTypes
 
 /// What this vipd leaves to the next one, which knows only the file on disk. It could neither remove the addresses and
-/// routes that this file drops, nor run the hooks that it drops.
+/// routes that this file drops, nor run the stop hooks of a virtual router that it drops.
 struct RestartPlan {
   /// The virtual routers that continue. They have the next file's addresses and routes, because the next vipd continues
   /// as the holder only of addresses that it finds in the kernel. All else waits for the next vipd.
@@ -15,15 +15,16 @@ struct RestartPlan {
   private(set) var withNewHooks: Set<String> = []
 
   /// - Parameter nextNode: this node's name in the `next` file.
-  init(from present: ClusterConfiguration, as node: NodeName, to next: ClusterConfiguration, as nextNode: NodeName) {
-    let oldRouters = present.virtualRouters(for: node)
-    let newRouters = next.virtualRouters(for: nextNode)
+  init(from context: NodeContext, to next: ClusterConfiguration, as nextNode: NodeName) {
+    let (present, node): (ClusterConfiguration, NodeName) = (context.cluster, context.name)
+    let oldRouters = context.ownRouters
+    let newRouters = next.virtualRouters(for: nextNode, without: context.store.state.refusedAddresses ?? [])
     for new in newRouters {
       guard let index = new.predecessor(in: oldRouters, new: newRouters) else { continue }
       var router = oldRouters[index]
       let oldHooks = present.hooks(of: router, on: node)
       let newHooks = next.hooks(of: new, on: nextNode)
-      guard new.canReconfigureInPlace(from: router), oldHooks.isSubset(of: newHooks) else { continue }
+      guard new.canReconfigureInPlace(from: router) else { continue }
       for family in router.families.indices { router.families[family].addresses = new.families[family].addresses }
       router.routes = new.routes
       if new.settings.isLeased { router.settings.isLeased = true }

@@ -56,7 +56,7 @@ enum Privileges {
     let user = try identity(helper.name)
     var groups = try LocalGroups().groups(of: user.name) + [identity().group]
     if helper == .docker { groups += dockerSockets.compactMap(group(ofDockerSocket:)) }
-    try drop(to: user, groups: groups, keeping: [], bounds: helper == .checks ? pingBounds : [])
+    try drop(to: user, groups: groups, keeping: [], bounds: helper == .checks ? scriptBounds : [])
   }
 
   /// Forbids core dumps, which would contain the cluster key, and tracing by scripts that have the same user. Unlike a
@@ -76,14 +76,14 @@ enum Privileges {
   static func dropForLauncher() throws(ControlFailure) {
     var launcher = try identity()
     let wanted = launcher.requiresSwitch ? [CAP_SETUID, CAP_SETGID, CAP_SETPCAP, CAP_KILL, CAP_DAC_READ_SEARCH] : []
-    if launcher.requiresSwitch { try dropBounding(except: wanted + pingBounds) }
+    if launcher.requiresSwitch { try dropBounding(except: wanted + scriptBounds) }
     launcher.requiresSwitch = false
     try drop(to: launcher, groups: [], keeping: wanted.filter { cap_get_bound($0) == 1 }, bounds: [])
   }
 
-  /// The bounding set of check scripts. It grants nothing, but without it, programs with this file capability, such as
-  /// ping, could not start at all.
-  private static let pingBounds = [cap_value_t(CAP_NET_RAW)]
+  /// The bounding set of check scripts, as in vipd-checks@.service. It grants nothing, but a program whose file has
+  /// another capability cannot start at all. capabilities(7)
+  private static let scriptBounds: [cap_value_t] = [CAP_NET_RAW, CAP_NET_BIND_SERVICE, CAP_IPC_LOCK, CAP_SYS_NICE]
 
   private static func drop(
     to identity: Identity, groups: [gid_t], keeping capabilities: [cap_value_t], bounds: [cap_value_t]

@@ -27,9 +27,11 @@ struct HookCall: Sendable {
     return failure.map { cause in HookFailure("notify \(hook.command[0].hidingArguments): \(cause)") }
   }
 
+  private var served: [VirtualAddress] { router.addresses.filter { target.withheldAddresses?.contains($0.ip) != true } }
+
   /// The values for the placeholders in an HTTP request, by name.
   private var placeholders: [String: String] {
-    let addresses = router.addresses.map(\.ip).filter { !$0.isLinkLocal }.map(\.description)
+    let addresses = served.map(\.ip).filter { !$0.isLinkLocal }.map(\.description)
     return [
       "address": addresses.first ?? "", "addresses": addresses.joined(separator: " "), "cluster": cluster,
       "from": target.from.rawValue,
@@ -56,7 +58,7 @@ struct HookCall: Sendable {
     let role = target.role.rawValue
     let state = StateName(rawValue: role) ?? .initialize
     let vrid = Int(router.advertisedVRID.rawValue)
-    let addresses = router.addresses.map(\.address.description)
+    let addresses = served.map(\.address.description)
 
     let environment = [
       "VIPD_CLUSTER": cluster, "VIPD_NODE": target.node, "VIPD_VIRTUAL_ROUTER": router.name.rawValue,

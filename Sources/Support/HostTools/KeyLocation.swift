@@ -25,7 +25,7 @@ public enum KeyLocation {
   public static var advice: String {
     isInImage
       ? "run `openssl rand -hex 32 | docker secret create vipd-key -`, and give vipd's service that secret"
-      : "run `vipctl keygen` on one node, and copy \(standardPath) to the others"
+      : "run `vipctl keygen` on one node, and then `vipctl apply`, which copies it to the others"
   }
 
   /// The command that lets vipd read a key file, and no other user.

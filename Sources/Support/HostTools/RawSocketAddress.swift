@@ -60,17 +60,23 @@ public struct RawSocketAddress: Sendable {
 extension RawSocketAddress {
   /// Whether a vipd at this address responds to an HTTP request within a second. Blocks, and starts no thread.
   public func respondsToHTTP() -> Bool {
-    let client = socket(family, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    guard let client = openStream(timeoutSeconds: 1) else { return false }
     defer { close(client) }
-    var timeout = timeval(tv_sec: 1, tv_usec: 0)
+    let request = "GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
+    guard send(client, request, request.utf8.count, CInt(MSG_NOSIGNAL)) > 0 else { return false }
+    var firstByte: UInt8 = 0
+    return recv(client, &firstByte, 1, 0) == 1
+  }
+
+  /// Connects a blocking socket, which the caller must close. The timeout applies to each call on it.
+  public func openStream(timeoutSeconds: Int) -> CInt? {
+    let client: CInt = socket(family, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
+    var timeout: timeval = timeval(tv_sec: timeoutSeconds, tv_usec: 0)
     for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
       setsockopt(client, SOL_SOCKET, option, &timeout, socklen_t(MemoryLayout<timeval>.size))
     }
-    let request = "GET / HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n"
-    guard withPointer({ connect(client, $0, $1) }) == 0,
-      send(client, request, request.utf8.count, CInt(MSG_NOSIGNAL)) > 0
-    else { return false }
-    var firstByte: UInt8 = 0
-    return recv(client, &firstByte, 1, 0) == 1
+    if withPointer({ connect(client, $0, $1) }) == 0 { return client }
+    close(client)
+    return nil
   }
 }

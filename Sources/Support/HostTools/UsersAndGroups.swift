@@ -33,6 +33,9 @@ public struct Account: Sendable {
   /// The name of this process's user at the first use, or its number if it has no name. That first use may block.
   public static let ownName: String = lookUpName(of: geteuid()) ?? "\(geteuid())"
 
+  /// The user that has ``ownName``; nil if there is none. The first use may block.
+  public static let own: Account? = Account(named: ownName)
+
   /// Looks up a user; nil if there is no such user. May block.
   public init?(named name: String) {
     var entry = passwd()

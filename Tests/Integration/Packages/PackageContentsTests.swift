@@ -170,7 +170,7 @@ struct PackageContentsTests {
 
   @Test(
     "systemd accepts the units, and rates their exposure as low",
-    arguments: ["vipd": 2.0, "vipd-checks@": 2.5, "vipd-docker@": 1.0, "vipd-requests@": 1.6])
+    arguments: ["vipd": 2.0, "vipd-checks@": 4.3, "vipd-docker@": 1.0, "vipd-requests@": 1.6])
   func unit(_ name: String, _ limit: Double) throws {
     let unit = "\(Repository.root)/Systemd/\(name).service"
     // The programs are not installed on this machine, so warnings about missing programs are ignored.

@@ -59,7 +59,7 @@ extension BootedHostsTests {
 
   private static let setUps: [SetUp] = [
     .init("true", .good),
-    .init("chmod 600 vipd.yaml", .repairable("the user vipd cannot read it")),
+    .init("chmod 600 vipd.yaml", .good),
     .init("chmod 700 .; rm key; sed -i /^signing/d vipd.yaml", .repairable("the user vipd cannot read it")),
     .init("chgrp vipd . vipd.yaml; chmod 750 .; chmod 640 vipd.yaml", .good),
     .init("chown root key", .repairable("/etc/vipd/key: the user vipd cannot read it")),

@@ -24,9 +24,10 @@ struct ReloadTrialTests {
       try cluster.write(Self.failing)
       let reload = try cluster.vipctl("reload", on: "n1")
       #expect(reload.status == .exited(1))
-      for text in ["tracker app now fails", "No such file", "root: true", "vipctl reload --force"] {
+      for text in ["tracker app now fails", "No such file", "vipctl reload --force"] {
         #expect(reload.output.contains(text), "\(reload.output)")
       }
+      #expect(!reload.output.contains("root: true"))
       try cluster.daemon("n2").send(SIGHUP)
       try await cluster.awaitStatus(on: "n1", saying: "n2: the last reload was rejected", "tracker app now fails")
 
@@ -69,6 +70,9 @@ struct ReloadTrialTests {
       try await cluster.holder(is: "n1")
       try await cluster.awaitStatus(on: "n1", saying: "n2, ready")
       #expect(try cluster.plan(on: "n1", exitCode: 0).verdict == .unchanged)
+
+      try cluster.write(ClusterFile(more: ["preempt: true", "interface: eth0"]))
+      #expect(try cluster.plan(on: "n1", exitCode: 1).moves.first?.hasPrefix("ingress would move from n1") == true)
 
       var file = ClusterFile(trackers: ["app": "script: [/bin/true]"], more: ["preempt: true"])
       try cluster.write(file)

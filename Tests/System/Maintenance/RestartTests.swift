@@ -112,10 +112,8 @@ struct RestartTests {
     "[/bin/sh, -c, 'sleep 0.3; echo \(word) $VIPD_ROLE >>/run/roles']"
   }
 
-  @Test(
-    "A virtual router that the file drops, or whose hook it edits, is handed over with its stop; the other stays",
-    arguments: [true, false])
-  func droppedRouter(isRemoved: Bool) async throws {
+  @Test("A virtual router that the file drops is handed over with its stop; the other stays")
+  func droppedRouter() async throws {
     var file = Self.file("notify: {run: \(Self.hook("first")), root: true}")
     file.routers.append(ClusterFile.Router(name: "second", vrid: 13, addresses: ["10.0.10.50/24"]))
     file.routers[1].more = ["notify: {run: \(Self.hook("second")), root: true}"]
@@ -131,8 +129,7 @@ struct RestartTests {
       let before = try roles().count
       let watch = try HolderWatch(cluster.testbed)
       var edited = file
-      edited.routers[1].more = ["notify: {run: \(Self.hook("edited")), root: true}"]
-      if isRemoved { edited.routers.removeLast() }
+      edited.routers.removeLast()
       try cluster.write(edited)
       try await Self.restartAsHolder(cluster)
       #expect(try roles().dropFirst(before).contains("second stop"))
@@ -143,12 +140,13 @@ struct RestartTests {
     }
   }
 
-  @Test("A hook that the file adds runs after the restart")
-  func addedHook() async throws {
+  @Test("A hook that the file adds, or puts in another's place, runs after the restart", arguments: [true, false])
+  func addedHook(keepsFirst: Bool) async throws {
     let first = "{run: \(Self.hook("first")), root: true}"
     try await Cluster.with(Self.file("notify: [\(first)]"), on: .lan(nodes: 1), services: false) { cluster in
       try await cluster.wait(until: "the hook has run") { try cluster["n1"].shell("cat /run/roles").contains("active") }
-      try cluster.write(Self.file("notify: [\(first), {run: \(Self.hook("added")), root: true}]"))
+      try cluster.write(
+        Self.file("notify: [\(keepsFirst ? "\(first), " : ""){run: \(Self.hook("added")), root: true}]"))
       try await Self.restartAsHolder(cluster)
       try await cluster.wait(until: "the new hook has run") {
         try cluster["n1"].shell("cat /run/roles").contains("added active")
