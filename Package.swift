@@ -294,7 +294,7 @@ let firstTier: [Target] = [
     [
       "vipctl", "ControlTool", "Doctor", "Configuration", "ControlAPI", "Status", "HTTPClient", "Daemon", "Docker",
       "ProblemTypes", "RouterTypes", "VRRP", "LinuxNetwork", "ClusterSupport", "CLinux", logging, "Connections",
-      "HealthChecks",
+      "HealthChecks", "Simulator",
     ]
       + support
       + nio),
@@ -304,7 +304,7 @@ let firstTier: [Target] = [
       "Daemon", "Failover", "Peers", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "Status", "HealthChecks",
       "HookScheduling", "ProtocolFixtures", "Testbed", "NetworkTypes", "TextOutput", "ConfigurationFiles",
     ],
-    exclude: ["0.11.6"]),
+    exclude: ["0.11.6", "0.12.0"]),
   tests("BenchmarkTests", ["benchmark", "Configuration"]),
   tests("CompareTests", ["compare", "Testbed", "NetworkTypes"]),
 

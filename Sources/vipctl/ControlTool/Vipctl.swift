@@ -30,6 +30,7 @@ struct Vipctl: AsyncParsableCommand {
       `probe` has the exit codes of a monitoring plugin.
       """,
     version: "vipctl \(vipdVersion)",
+    subcommands: [ApplyAgentCommand.self],
     groupedSubcommands: [
       CommandGroup(
         name: "Daemon",
@@ -87,7 +88,7 @@ extension Vipctl {
     guard let word = CommandLine.arguments.dropFirst().first, !word.hasPrefix("-") else { return }
     let commands = configuration.groupedSubcommands.flatMap { $0.subcommands }
     let names = commands.compactMap { $0.configuration.commandName } + ["help"]
-    guard !names.contains(word) else { return }
+    guard !names.contains(word), word != ApplyAgentCommand.name else { return }
     let hint = NearestWord.to(word, among: names).map { "did you mean '\($0)'?" } ?? "`vipctl --help` lists them"
     Terminal.report("\(printable(word)): no such command (\(hint))")
     exit(withError: ExitCode.validationFailure)

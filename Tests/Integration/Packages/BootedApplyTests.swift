@@ -42,8 +42,8 @@ struct BootedApplyTests {
 
       // A node.
       let three = Self.file(nodes: [1, 2, 3])
-      try apply(three, on: admin, saying: "Left to do on n3: copy the cluster key")
-      try hosts[2].installKey()
+      try apply(three, on: admin, saying: "gets the cluster key")
+      #expect(try hosts[2].must("stat", "--format", "%U %a", "/etc/vipd/key") == "vipd 600\n")
       try hosts[2].must("sh", "-c", "systemctl enable --now vipd && vipctl wait")
       try expect(three, on: hosts[...])
 
@@ -54,6 +54,16 @@ struct BootedApplyTests {
 
       try refusals(keeping: weighted, on: hosts)
 
+      // sudo asks for a password on two nodes.
+      for host in [hosts[0], hosts[2]] {
+        try host.must("sh", "-c", "echo alice:s3cret | chpasswd; sed -i s/NOPASSWD:// /etc/sudoers.d/alice")
+      }
+      try apply(three, on: admin, options: "--yes", typing: "wrong", fails: true, saying: "has rejected the password")
+      let screen = try apply(weighted + "#\n", on: admin, options: "--yes", typing: "s3cret", saying: "n1: applied")
+      #expect(screen.ranges(of: "password").count == 1 && !screen.contains("s3cret"), "\(screen)")
+      for host in hosts { try host.write("alice ALL=(ALL) NOPASSWD: ALL\n", to: "/etc/sudoers.d/alice") }
+      try apply(weighted, on: admin, saying: "n1: applied")
+
       // The holder's file cannot be replaced, because it is a mount point.
       try hosts[0].must("mount", "--bind", Self.path, Self.path)
       try apply(three, on: admin, fails: true, saying: "n3 has the old file\nn2 has the old file\nn1 has the old file")
@@ -63,7 +73,7 @@ struct BootedApplyTests {
       // The holder is removed, and a change needs a restart.
       let smaller = Self.file(nodes: [2, 3]) + "control: {listen: off}\n"
       let output = try apply(smaller, on: admin, saying: "Left to do on n1: run `systemctl disable --now vipd`")
-      #expect(output.contains("Left to do on n2: run `systemctl restart vipd"), "\(output)")
+      #expect(output.contains("Left to do on n2 and n3: run `systemctl restart vipd"), "\(output)")
       try expect(smaller, on: hosts[...])
       try await client.waitForAnswer(from: "n2", for: .milliseconds(200), within: .seconds(60))
 
@@ -106,7 +116,10 @@ struct BootedApplyTests {
   ) throws -> String {
     try host.write(file, to: "/home/alice/new.yaml")
     let command =
-      answer.map { "echo \($0) | script --quiet --return --command 'vipctl apply new.yaml' /dev/null" }
+      answer.map {
+        "rm -f screen; { until grep -qs 'y/N\\|password' screen; do sleep 0.1; done; echo \($0); } | "
+          + "script --quiet --flush --return --command 'vipctl apply \(options) new.yaml' screen"
+      }
       ?? "sudo vipctl apply --yes \(options) new.yaml"
     let result = try host.run("runuser", "-l", "alice", "-c", "export SSH_AUTH_SOCK=~/agent; \(command)")
     try #require(result.status == .exited(fails ? 1 : 0), "\(result.output)", sourceLocation: place)
@@ -122,7 +135,8 @@ struct BootedApplyTests {
       #expect(try host.must("cat", Self.path) == file, "\(host.name)", sourceLocation: place)
       #expect(
         try host.must("stat", "-L", "--format", "%U:%G %a", Self.path) == "root:vipd 640\n", sourceLocation: place)
-      #expect(try !host.must("ls", "/run", "/etc/vipd", "/etc/site").contains(/staged|apply/), sourceLocation: place)
+      #expect(
+        try !host.must("ls", "/run", "/etc/vipd", "/etc/site").contains(/staged|replaced|apply/), sourceLocation: place)
       try host.must("vipctl", "reload", "--dry-run")
     }
   }

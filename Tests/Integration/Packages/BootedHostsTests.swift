@@ -42,6 +42,24 @@ struct BootedHostsTests {
     }
   }
 
+  @Test("A weighted script that calls ip and curl moves the address from a stopped service, and back after its repair")
+  func weightedScript() async throws {
+    try await withInstalledHosts(count: 2) { _, hosts, _ in
+      let script = "#!/bin/sh\nip address | grep -q 10.0.10. && curl --fail --silent http://127.0.0.1/\n"
+      let file = Self.file.replacing("unit: web.service", with: "script: [/opt/check], weight: -50")
+        .replacing("connections: keep", with: "preempt: {after: 1s}")
+      for host in hosts.reversed() {
+        try host.write(script, to: "/opt/check")
+        try host.write(file, to: "/etc/vipd/vipd.yaml")
+        try host.must("sh", "-c", "chmod 755 /opt/check && systemctl reload vipd")
+      }
+      try hosts[0].must("systemctl", "stop", "web.service")
+      try await isActive(hosts[1])
+      try hosts[0].must("systemctl", "start", "web.service")
+      try await isActive(hosts[0])
+    }
+  }
+
   @Test("A crash leaves a backtrace that the contributing guide's command resolves to a line, and no core")
   func crash() async throws {
     try await withInstalledHosts(count: 1) { testbed, hosts, _ in
@@ -66,13 +84,27 @@ struct BootedHostsTests {
     CrashLog.expect("SIGILL")
   }
 
-  @Test("An upgrade does not restart vipd while a helper could not use the cluster file")
+  private func expectPrivateFileToWork(on host: BootedHost) async throws {
+    #expect(try host.upgrade(after: "chown root:root vipd.yaml && chmod 600 vipd.yaml").hasRestarted)
+    try host.must("sh", "-c", "echo '# private' >>/etc/vipd/vipd.yaml && vipctl reload")
+    #expect(try host.must("vipctl", "reload", "--dry-run").contains("would change nothing"))
+    try host.must("sh", "-c", "rm /run/vipd-checks/vipd.yaml && systemctl restart 'vipd-checks@*'")
+    try await eventually(within: .seconds(30), "the new helper has read the file") {
+      try host.run("grep", "-q", "# private", "/run/vipd-checks/vipd.yaml").status.isSuccess
+    }
+    let search = "grep -rls '# private' /etc/vipd /run /var/lib/vipd; curl -sv --unix-socket /run/vipd-file.sock x 2>&1"
+    let found = try host.run("setpriv", "--reuid=nobody", "--regid=nogroup", "--clear-groups", "sh", "-c", search)
+      .output
+    #expect(found.contains("Permission denied") && !found.contains("vipd.yaml"), "\(found)")
+    #expect(try host.must("stat", "--format", "%U:%G %a", "/etc/vipd/vipd.yaml") == "root:root 600\n")
+  }
+
+  @Test("A file that only root can read works. An upgrade does not restart vipd while a helper could not use the file")
   func fileOwner() async throws {
     try await withInstalledHosts(count: 1) { _, hosts, _ in
       let host = hosts[0]
       let repair = "chown root:vipd /etc/vipd/vipd.yaml && chmod 640 /etc/vipd/vipd.yaml"
-      try host.must("chmod", "600", "/etc/vipd/vipd.yaml")
-      #expect(try host.run("vipctl", "reload").output.contains(repair))
+      try await expectPrivateFileToWork(on: host)
 
       let unreadable = try host.upgrade(after: "chown vipd vipd.yaml")
       #expect(!unreadable.hasRestarted && unreadable.output.contains(repair), "\(unreadable)")
@@ -149,14 +181,18 @@ struct BootedHostsTests {
       }
       let output = try hosts[0].must("sh", "-c", command("vipctl init"))
       let steps = output.split(separator: "\n").filter { $0.hasPrefix("  ") }.map(String.init)
-      try #require(steps.count == 4, "\(output)")
-      for (copy, host) in zip(steps, hosts.dropFirst()) {
-        let sides = copy.split(separator: /\| ssh \S+/)
-        let archive = try hosts[0].must("sh", "-c", "\(sides[0]) | base64 -w 0")
-        try host.must("sh", "-c", "echo \(archive) | base64 -d | \(sides[1])")
+      try #require(steps.count == 3, "\(output)")
+      let publicKey = try hosts[0].must(
+        "sh", "-ec",
+        "mkdir -p ~root/.ssh; cd ~root/.ssh; ssh-keygen -q -t ed25519 -N '' -f id_ed25519; cat id_ed25519.pub")
+      for host in hosts.dropFirst() {
+        try host.must("sh", "-ec", "mkdir -p ~root/.ssh; systemctl start ssh")
+        try host.write(publicKey, to: "/root/.ssh/authorized_keys")
       }
+      try hosts[0].must("sh", "-c", "ssh-keyscan -T 60 10.0.10.32 10.0.10.33 >~root/.ssh/known_hosts")
+      try hosts[0].must("sh", "-c", steps[0] + " --yes")
       for host in hosts {
-        for step in steps.dropFirst(2) { try host.must("sh", "-c", step) }
+        for step in steps.dropFirst() { try host.must("sh", "-c", step) }
       }
       try await eventually(within: .seconds(60), "the probe says OK") {
         try hosts[0].run("vipctl", "probe").status.isSuccess

@@ -46,7 +46,7 @@ struct PlaybookTests {
 
       let third = try control.play(Self.file(addresses: "10.0.10.39"))
       #expect(!third.status.isSuccess && third.output.contains("with its prefix length"), "\(third.output)")
-      #expect(!third.output.contains("[n2]"), "\(third.output)")
+      #expect(third.output.ranges(of: "PLAY [Set up vipd]").count == 1, "\(third.output)")
       for host in hosts { #expect(try host.must("cat", "/etc/vipd/vipd.yaml") == changed) }
       #expect(try transitions() == before)
 

@@ -1,3 +1,4 @@
+import Glibc
 import TestTraits
 import Testbed
 import Testing
@@ -9,7 +10,7 @@ import TextOutput
 @Suite("Applying a file to all nodes", .runsClusters, .printsDaemonLogs)
 struct ApplyTests {
   private static let path: String = "/run/rehearsal/vipd.yaml"
-  private static let old: String = ClusterFile().text(for: .lan())
+  private static let old: String = ClusterFile(more: ["notify: {run: [/bin/true], root: true}"]).text(for: .lan())
   private static let new: String = ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.40/24"]).text(for: .lan())
   private static let draft: String = "it's $(new).yaml"
 
@@ -33,15 +34,22 @@ struct ApplyTests {
     try start(options, on: cluster["n2"]).result()
   }
 
-  /// Runs shell commands on a node in place of its next real reload. `reload` is the real one.
-  private func replaceReload(on node: String, in cluster: Cluster, with commands: String) throws {
-    let real = try Programs.beside("vipctl").shellWord
-    try cluster.doctor.standIn(
-      "vipctl", on: node,
-      """
-      reload() { \(real) reload; }
-      if [ "$*" = reload ]; then rm /run/bin/vipctl; \(commands); else exec \(real) "$@"; fi
-      """)
+  /// A file whose hook holds up each node on which /run/hold exists.
+  private static let holding: String = ClusterFile(more: [
+    "notify: {run: [/bin/sh, -c, 'while [ -e /run/hold ]; do touch /run/held; sleep 0.1; done'], root: true}"
+  ]).text(for: .lan())
+
+  /// Starts a run from n2, and returns when `node` has reloaded, and its hook runs.
+  private func startHeldRun(at node: String, file: String = "/run/\(draft)", in cluster: Cluster) async throws
+    -> NodeProcess
+  {
+    try cluster["n2"].write(Self.holding, toRun: String(file.trimmingPrefix("/run/")))
+    try cluster[node].perform("touch /run/hold")
+    let run = try start(["--yes", "--timeout", "2m"], file: file, on: cluster["n2"])
+    try await eventually(within: .seconds(60), "\(node) has reloaded") {
+      try cluster[node].shell("ls /run").contains("held")
+    }
+    return run
   }
 
   /// All nodes have the text on disk and in effect, and nothing else is left.
@@ -49,7 +57,8 @@ struct ApplyTests {
     for node in cluster.testbed.nodes {
       #expect(try node.shell("cat \(Self.path)") == text, "\(node.name)", sourceLocation: place)
       #expect(try cluster.vipctl("reload", "--dry-run", on: node.name).status.isSuccess, sourceLocation: place)
-      #expect(try !node.shell("ls /run /run/rehearsal").contains(/staged|previous|apply/), sourceLocation: place)
+      #expect(
+        try !node.shell("ls /run /run/rehearsal").contains(/staged|previous|replaced|apply/), sourceLocation: place)
     }
   }
 
@@ -72,44 +81,22 @@ struct ApplyTests {
     }
   }
 
-  @Test("A second run is refused, and an interruption restores the old file")
-  func interruption() async throws {
+  @Test(
+    "A second run is refused. After an interruption or a kill, all nodes restore the old file",
+    arguments: ["TERM", "KILL"])
+  func interruption(signal: String) async throws {
     try await withCluster { cluster in
-      try replaceReload(
-        on: "n3", in: cluster, with: "reload; touch /run/held; while [ -e /run/held ]; do sleep 0.1; done")
-      let first = try start(["--yes"], on: cluster["n2"])
-      try await eventually(within: .seconds(60), "n3 has reloaded") {
-        try cluster["n3"].shell("ls /run").contains("held")
-      }
-      for node in ["n1", "n2"] {
-        let second = try start(["--yes"], file: Self.path, on: cluster[node]).result()
-        #expect(second.status == .exited(1) && second.output.contains("apply is running on n2"), "\(second)")
-      }
-      try cluster["n2"].perform("kill -TERM $(cut -d ' ' -f 2 /run/vipd-apply.lock)")
-      try cluster["n3"].perform("rm /run/held")
+      let first = try await startHeldRun(at: "n2", in: cluster)
+      let second = try start(["--yes"], file: Self.path, on: cluster["n1"]).result()
+      #expect(second.status == .exited(1) && second.output.contains("another `vipctl apply`"), "\(second)")
+      first.send(signal == "KILL" ? SIGKILL : SIGTERM)
       let result = first.result()
-      #expect(result.status == .exited(1) && result.output.contains("interrupted"), "\(result)")
-      try expect(Self.old, in: cluster)
-    }
-  }
-
-  @Test("A run that was killed can be repeated, and its successor can still roll back")
-  func killed() async throws {
-    try await withCluster { cluster in
-      try replaceReload(on: "n1", in: cluster, with: "touch /run/held; while [ -e /run/held ]; do sleep 0.1; done")
-      let first = try start(["--yes"], on: cluster["n2"])
-      try await eventually(within: .seconds(60), "n1 has the file") {
-        try cluster["n1"].shell("ls /run").contains("held")
+      #expect(signal == "KILL" || result.status == .exited(1) && result.output.contains("interrupted"), "\(result)")
+      try await cluster.wait(until: "the locks are gone") {
+        try cluster.testbed.nodes.allSatisfy { try !$0.shell("ls /run").contains("apply") }
       }
-      try cluster["n2"].perform("kill -KILL $(cut -d ' ' -f 2 /run/vipd-apply.lock)")
-      _ = try await first.wait()
-      try cluster["n1"].perform("rm /run/held")
-      try replaceReload(on: "n1", in: cluster, with: "reload; exit 255")
-      let failed = try apply("--yes", in: cluster)
-      #expect(failed.output.contains("n1 runs the old file") && !failed.output.contains("rollback failed"), "\(failed)")
-      let second = try apply("--yes", in: cluster)
-      #expect(second.status.isSuccess, "\(second)")
-      try expect(Self.new, in: cluster)
+      try cluster["n2"].perform("rm /run/hold")
+      try expect(Self.old, in: cluster)
     }
   }
 
@@ -117,12 +104,13 @@ struct ApplyTests {
   func editedInPlace() async throws {
     try await withCluster { cluster in
       let digest = try cluster.status("n2").configuration.digest
-      try cluster["n2"].write(Self.new, toRun: "rehearsal/vipd.yaml")
-      try replaceReload(on: "n1", in: cluster, with: "reload; exit 255")
-      let result = try start(["--yes"], file: Self.path, on: cluster["n2"]).result()
+      let run = try await startHeldRun(at: "n1", file: Self.path, in: cluster)
+      run.send(SIGTERM)
+      let result = run.result()
+      try cluster["n1"].perform("rm /run/hold")
       let statement = "n3 has the old file\nn2 runs the old file, but has the new file on disk"
       #expect(result.status == .exited(1) && result.output.contains(statement), "\(result)")
-      #expect(try cluster["n2"].shell("cat \(Self.path)") == Self.new)
+      #expect(try cluster["n2"].shell("cat \(Self.path)") == Self.holding)
       for node in ["n1", "n2", "n3"] { #expect(try cluster.status(node).configuration.digest == digest, "\(node)") }
     }
   }
@@ -145,10 +133,15 @@ struct ApplyTests {
   @Test("A node that is lost halfway is named, and can be skipped or removed")
   func lostNode() async throws {
     try await withCluster { cluster in
-      try replaceReload(on: "n3", in: cluster, with: "kill $(pgrep -o -x perl); exit 255")
-      let lost = try apply("--yes", in: cluster)
-      let statement = "n3 does not respond, and may have the old or the new file\nn2 has the old file\nn1 has the old"
-      #expect(lost.status == .exited(1) && lost.output.contains(statement), "\(lost)")
+      let run = try await startHeldRun(at: "n3", in: cluster)
+      try cluster["n3"].perform("kill $(pgrep -o -x perl) $(pgrep -x vipctl); rm /run/hold")
+      let lost = run.result()
+      #expect(
+        lost.status == .exited(1) && lost.output.contains(/n3 does not respond.*\nn2 has the old file/), "\(lost)")
+      try await cluster.wait(until: "n3 has restored its file") {
+        try cluster["n3"].shell("cat \(Self.path)") == Self.old
+      }
+      try cluster["n2"].write(Self.new, toRun: Self.draft)
       let skipping = try apply("--yes", "--skip", "n3", in: cluster)
       #expect(skipping.status.isSuccess && skipping.output.contains("The file is on n1 and n2."), "\(skipping)")
 
@@ -161,9 +154,54 @@ struct ApplyTests {
     }
   }
 
+  @Test("A file that another program replaces during the run is reported, and kept")
+  func foreignEdit() async throws {
+    try await withCluster { cluster in
+      let run = try await startHeldRun(at: "n1", in: cluster)
+      try cluster["n3"].perform("echo '# edited' >>\(Self.path)")
+      try cluster["n1"].perform("rm /run/hold")
+      let result = run.result()
+      #expect(
+        result.status == .exited(1) && result.output.contains(/n3 runs the new file, but has another/), "\(result)")
+      #expect(try cluster["n3"].shell("cat \(Self.path)").hasSuffix("# edited\n"))
+    }
+  }
+
+  @Test("A removed node that refuses the change is not taken for a dead one")
+  func lockedRemovedNode() async throws {
+    try await withCluster { cluster in
+      try await cluster.stop("n3")
+      try await cluster.wait(until: "n2 misses n3") { try cluster.status("n2").nodes.last?.isAlive == false }
+      try cluster["n3"].spawn("flock", ["/run/vipctl-apply.lock", "sh", "-c", "touch /run/locked; exec sleep 600"])
+      try await eventually("n3 is locked") { try cluster["n3"].shell("ls /run").contains("locked") }
+      try cluster["n2"].write(Self.new.replacing(/.*name: n3.*\n/, with: ""), toRun: Self.draft)
+      let result = try apply("--yes", in: cluster)
+      #expect(result.status == .exited(1) && !result.output.contains("is down"), "\(result)")
+    }
+  }
+
+  @Test("A new cluster gets the key beside the file, unless a stranger has put it there")
+  func keyBesideFile() async throws {
+    try await Cluster.with(text: Self.old, daemons: false) { cluster in
+      for node in cluster.testbed.nodes { try await node.startRemoteShell() }
+      try cluster["n2"].write(Self.new, toRun: Self.draft)
+      try cluster["n2"].write(String(repeating: "5a", count: 32), toRun: "key")
+      let own = try apply("--dry-run", in: cluster)
+      #expect(own.status.isSuccess && own.output.contains("gets the cluster key"), "\(own)")
+      try cluster["n2"].perform("chown daemon /run/key")
+      let foreign = try apply("--dry-run", in: cluster)
+      #expect(foreign.status == .exited(1) && foreign.output.contains("key belongs to daemon"), "\(foreign)")
+    }
+  }
+
   @Test("A hook that the change breaks causes a rollback, unless the change is forced")
   func brokenHook() async throws {
     try await withCluster { cluster in
+      try cluster["n2"].write(
+        ClusterFile(more: ["notify: {run: [/no/program], when: [active]}"]).text(for: .lan()), toRun: Self.draft)
+      let missing = try apply("--yes", in: cluster)
+      #expect(missing.status == .exited(1) && missing.output.contains(/cannot run: .no.program/), "\(missing)")
+
       let file = ClusterFile(more: ["notify: [{run: [/bin/false], retry: true}]"]).text(for: .lan())
       try cluster["n2"].write(file, toRun: Self.draft)
       let result = try apply("--yes", "--timeout", "5s", in: cluster)

@@ -1,69 +1,175 @@
 import Configuration
-import Status
+import Glibc
+import Simulator
 import Testing
-import TextOutput
 
 @testable import ControlTool
 
-/// The decisions of `vipctl apply`: the order, the right host, when a change has settled, and what it reports.
+/// The decisions of `vipctl apply`: the order, the right host, when a change has settled, and when to roll back.
 struct ApplyRuleTests {
-  private static func file(nodes: [Int]) -> String {
-    let entries = nodes.map { "{name: swarm\($0), address: 10.0.10.3\($0)}" }.joined(separator: ", ")
-    return "cluster: c\nnodes: [\(entries)]\nvirtual_routers: [{name: ingress, vrid: 12, addresses: [10.0.10.39/24]}]\n"
+  private static func file(_ nodes: [Int], cluster: String = "c", address: Int = 39, members: [Int]? = nil) throws
+    -> ClusterConfiguration
+  {
+    let entries = nodes.map { "{name: n\($0), address: 10.0.10.\($0)}" }.joined(separator: ", ")
+    let router =
+      "name: web, vrid: 12, addresses: [10.0.10.\(address)/24], nodes: \((members ?? nodes).map { "n\($0)" })"
+    return try ClusterFile.parse(
+      text: "cluster: \(cluster)\nnodes: [\(entries)]\nvirtual_routers: [{\(router)}]", fileName: ""
+    ).get()
   }
 
-  private static func summary(_ state: String, on holder: String = "swarm1") throws -> ClusterSummary {
-    let address = """
-      {"virtual_router": "ingress", "addresses": ["10.0.10.39"], "holders": ["\(holder)"], "since_seconds": 9,
-       "next": null, "ready": false, "state": "\(state)", "pinned": false, "moves_last_hour": 0}
-      """
-    return ClusterSummary(problems: [], addresses: [try JSON.decode(AddressSummary.self, from: address.utf8)])
+  /// A node of the running cluster n1, n2, and n3.
+  private static func host(_ number: Int, holder: Int = 1, digest: String = "old") -> HostState {
+    let others = Set([1, 2, 3].filter { $0 != number }.map { "10.0.10.\($0)" })
+    let daemon = DaemonState(
+      node: "n\(number)", path: ClusterFile.standardPath, digest: digest,
+      membership: Membership(cluster: "c", virtualAddresses: ["10.0.10.39"], otherNodes: others),
+      routers: [DaemonState.Router(name: "web", addresses: ["10.0.10.39"], holders: ["n\(holder)"])])
+    return HostState(digest: digest, daemon: daemon)
+  }
+
+  private static func nodes(under file: ClusterConfiguration, holder: Int = 1) -> [ApplyNode] {
+    let names = file.nodes.map(\.name.rawValue)
+    let running = [1, 2, 3].map { ApplyNode("n\($0)", before: host($0, holder: holder), under: file) }
+    let added = names.contains("n4") ? [ApplyNode("n4", before: HostState(), under: file)] : []
+    return (running + added).ordered(as: names + running.map(\.name).filter { !names.contains($0) })
   }
 
   @Test(
-    "Removed nodes change first, then standbys, holders, and added nodes",
+    "Nodes that leave change first, then standbys, holders, and added nodes",
     arguments: [
-      ([1, 2, 3], 1, [3, 2, 1]), ([1, 2, 3], 3, [2, 1, 3]), ([2, 3], 1, [1, 3, 2]), ([4, 1, 2], 2, [3, 1, 2, 4]),
+      ([1, 2, 3], nil, 1, [3, 2, 1]), ([1, 2, 3], nil, 3, [2, 1, 3]), ([2, 3], nil, 1, [1, 3, 2]),
+      ([4, 1, 2], nil, 2, [3, 1, 2, 4]), ([1, 2, 3], [2, 3], 1, [1, 3, 2]),
+    ] as [([Int], [Int]?, Int, [Int])])
+  func order(nodes: [Int], members: [Int]?, holder: Int, expected: [Int]) throws {
+    #expect(
+      try Self.nodes(under: Self.file(nodes, members: members), holder: holder).map(\.name) == expected.map { "n\($0)" }
+    )
+  }
+
+  @Test(
+    "A file continues a cluster if it keeps an address, or the name and another node",
+    arguments: [
+      ([1, 2], "c", 39, true), ([1, 2], "renamed", 39, true), ([1, 2], "c", 40, true), ([1, 2], "other", 40, false),
+      ([1, 7], "c", 40, false),
     ])
-  func order(nodes: [Int], holder: Int, expected: [Int]) throws {
-    var status = NodeStatus.fine
-    status.addresses = ["10.0.10.31"]
-    status.summary = try Self.summary("healthy", on: "swarm\(holder)")
-    status.nodes = try (1...3).map { number in
-      let entry = #"{"node": "swarm\#(number)", "alive": true, "last_report_seconds": 1}"#
-      return try JSON.decode(ClusterNodeStatus.self, from: entry.utf8)
+  func membership(nodes: [Int], cluster: String, address: Int, belongs: Bool) throws {
+    let file = try Self.file(nodes, cluster: cluster, address: address)
+    let node = ApplyNode("n1", before: Self.host(1), under: file)
+    #expect((node.obstacle(under: file, path: ClusterFile.standardPath) == nil) == belongs)
+    #expect(ApplyNode("n1", before: HostState(), under: file).obstacle(under: file, path: "/any") == nil)
+  }
+
+  /// Plays a rollout on which each step takes a second, and returns the steps.
+  private func play(
+    _ rollout: inout Rollout, change: (Rollout.Step, inout DaemonState) -> Void = { _, _ in },
+    fails: (Int) -> Bool = { _ in false }
+  ) -> [Rollout.Step] {
+    var steps: [Rollout.Step] = []
+    while case let step = rollout.step, step != .end, steps.count < 500 {
+      var outcome = Rollout.Outcome.done
+      if case .observe(let names, _) = step {
+        var daemons: [String: DaemonState] = [:]
+        for number in 1...3 where names.contains("n\(number)") {
+          let digest = steps.contains(.install(on: "n\(number)")) ? "new" : "old"
+          guard var daemon = Self.host(number, digest: digest).daemon else { continue }
+          change(step, &daemon)
+          daemons[daemon.node] = daemon
+        }
+        outcome = .observed(daemons)
+      }
+      rollout.record(fails(steps.count) ? .failed("lost") : outcome, at: .seconds(steps.count))
+      steps.append(step)
     }
-    let new = try ClusterFile.parse(text: Self.file(nodes: nodes), fileName: "new").get()
-    let all = ApplyNode.all(running: status, onDisk: nil, new: new)
-    #expect(all.map(\.name) == expected.map { "swarm\($0)" })
-    #expect(all.map(\.addresses) == expected.map { ["10.0.10.3\($0)"] })
+    return steps
+  }
+
+  private func rollout(of nodes: [ApplyNode], isForced: Bool = false) -> Rollout {
+    Rollout(nodes, digest: "new", isForced: isForced, timeout: .seconds(30))
   }
 
   @Test(
-    "Only the right host with a recent vipd is used",
-    arguments: [
-      ("swarm1", "10.0.10.31", "0.12.0", nil), ("swarm1", "10.0.10.31", "1.0.0", nil),
-      ("swarm2", "10.0.10.32", "0.12.0", "this host is swarm1, not swarm2"),
-      ("swarm1", "10.0.20.31", "0.12.0", "this host does not have 10.0.20.31"),
-      ("swarm1", "10.0.10.31", "0.11.6", "vipd 0.11.6 cannot try a file (upgrade it to 0.12 or later first)"),
-    ] as [(String, String, String, String?)])
-  func identity(name: String, address: String, version: String, expected: String?) {
-    var host = HostState(addresses: ["10.0.10.31"], status: .fine)
-    host.status?.version = version
-    let node = ApplyNode(name: name, addresses: [address], role: .standby)
-    #expect(host.obstacle(toBeing: node, path: ClusterFile.standardPath) == expected)
+    "Whichever steps fail, each installed node gets one commit or one restore, and never a mix of both",
+    arguments: 0..<200)
+  func failures(seed: Int) throws {
+    var random = SplitMix64(seed: UInt64(seed))
+    var rollout = rollout(of: try Self.nodes(under: Self.file(seed.isMultiple(of: 2) ? [1, 2, 3] : [1, 2, 3, 4])))
+    var hasFailed = false
+    let steps = play(
+      &rollout,
+      fails: { number in
+        let fails = number == seed / 2 % 20 || hasFailed && random.next().isMultiple(of: 3)
+        hasFailed = hasFailed || fails
+        return fails
+      })
+    let installed = steps.compactMap { if case .install(let node) = $0 { node } else { nil } }
+    let committed = steps.compactMap { if case .commit(let node) = $0 { node } else { nil } }
+    let restored = steps.compactMap { if case .restore(let node) = $0 { node } else { nil } }
+    #expect(rollout.step == .end && (rollout.failure != nil) == hasFailed)
+    // Only a first commit that has failed can be followed by a restore.
+    #expect(restored.isEmpty ? committed == installed : restored == installed.reversed() && committed.count <= 1)
+    if !hasFailed { #expect(restored == [] && installed.count >= 3) }
   }
 
   @Test(
-    "Only an address that worked before must work afterwards, on whichever node",
-    arguments: [
-      ("healthy", "healthy", true), ("reachable", "held", true), ("healthy", "not_held", false),
-      ("healthy", "starting", false), ("reachable", "unreachable", false), ("unhealthy", "unhealthy", true),
-    ])
-  func settling(before: String, after: String, isSettled: Bool) throws {
-    let now = try Self.summary(after, on: "swarm2")
-    #expect(try (Settling.obstacle(inCluster: now, before: Self.summary(before)) == nil) == isSettled)
-    #expect(Settling.obstacle(inCluster: now, before: now, removed: "swarm2") == "swarm2 still holds 10.0.10.39")
+    "One member's view of a fault is enough. The rollback comes early if the evidence is clear",
+    arguments: [(true, "n1", 8...20), (true, "n2", 30...45), (false, "n1", 30...45)]
+      as [(Bool, String, ClosedRange<Int>)])
+  func fault(isUnreachable: Bool, holder: String, seconds: ClosedRange<Int>) throws {
+    var rollout = rollout(of: try Self.nodes(under: Self.file([1, 2, 3])))
+    let steps = play(
+      &rollout,
+      change: { _, daemon in
+        guard daemon.node == "n3" else { return }
+        daemon.routers[0] = .init(
+          name: "renamed", addresses: ["10.0.10.39"], holders: [holder], fault: "port 8099",
+          isUnreachable: isUnreachable)
+      })
+    #expect(rollout.failure?.contains("port 8099") == true && seconds.contains(steps.count), "\(steps.count)")
+  }
+
+  @Test("What was broken before is no reason, and neither is any fault with --force", arguments: [true, false])
+  func repair(isForced: Bool) throws {
+    let file = try Self.file([1, 2, 3])
+    var broken = Self.host(1)
+    broken.daemon?.routers[0].fault = isForced ? nil : "unhealthy"
+    var rollout = rollout(of: [ApplyNode("n1", before: broken, under: file)], isForced: isForced)
+    #expect(play(&rollout, change: { $1.routers[0].fault = "unhealthy" }).last == .commit(on: "n1"))
+  }
+
+  @Test("Nothing is committed before the probes have run again, or while a removed node holds an address")
+  func evidence() throws {
+    var rollout = rollout(of: try Self.nodes(under: Self.file([1, 2, 3])))
+    var observations = 0
+    _ = play(
+      &rollout,
+      change: { step, daemon in
+        if observations > 0 || step == .observe(["n3", "n2", "n1"], recheck: true) { observations += 1 }
+        daemon.hasNewEvidence = observations > 12
+        if daemon.hasNewEvidence { daemon.routers[0].fault = "late" }
+      })
+    #expect(rollout.failure?.contains("late") == true)
+
+    rollout = self.rollout(of: try Self.nodes(under: Self.file([2, 3])), isForced: true)
+    #expect(!play(&rollout).contains(.install(on: "n3")) && rollout.failure?.contains("still holds") == true)
+  }
+
+  @Test("A line beyond the limit is refused, and a profile's text is no message")
+  func channel() throws {
+    let zeros = open("/dev/zero", O_RDONLY)
+    defer { close(zeros) }
+    var endless = LineChannel(reading: zeros)
+    #expect(throws: CommandFailure.self) { try endless.next(ApplyRequest.self) }
+
+    var ends: [CInt] = [0, 0]
+    try #require(pipe(&ends) == 0)
+    defer { for end in ends { close(end) } }
+    try LineChannel.write(Array("hello".utf8), to: ends[1], by: .now)
+    try LineChannel.send(ApplyRequest.commit, to: ends[1], by: .now)
+    var channel = LineChannel(reading: ends[0])
+    guard case .text("hello") = try channel.next(ApplyRequest.self),
+      case .message(.commit) = try channel.next(ApplyRequest.self)
+    else { throw CommandFailure("the lines differ") }
   }
 
   @Test(
@@ -74,16 +180,7 @@ struct ApplyRuleTests {
       (nil, "new", "has the new file, and vipd is not running"), (nil, nil, "has no file, and vipd is not running"),
     ] as [(String?, String?, String)])
   func report(running: String?, onDisk: String?, expected: String) {
-    func digest(_ text: String) -> String { ClusterFile.parse(text: text, fileName: "").digest }
-    func host(running: String?, onDisk: String?) -> HostState {
-      var host = HostState(file: onDisk.map { Array($0.utf8) })
-      if let running {
-        host.status = .fine
-        host.status?.configuration.digest = digest(running)
-      }
-      return host
-    }
-    let before = host(running: "old", onDisk: "old")
-    #expect(host(running: running, onDisk: onDisk).description(since: before, newDigest: digest("new")) == expected)
+    let now = HostState(digest: onDisk, daemon: running.flatMap { Self.host(1, digest: $0).daemon })
+    #expect(now.description(since: Self.host(1), newDigest: "new") == expected)
   }
 }

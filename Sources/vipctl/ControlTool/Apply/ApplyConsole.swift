@@ -6,23 +6,46 @@ import TextOutput
 /// The admin's side of `vipctl apply`. Once it exists, neither a signal nor a lost terminal ends the process, so a
 /// rollback can finish.
 struct ApplyConsole: Sendable {
-  private let signals: CInt = clinux_signals_as_bytes([SIGINT, SIGTERM, SIGHUP, SIGPIPE], 4)
+  private let signals: CInt = clinux_signals_as_bytes([SIGINT, SIGTERM, SIGHUP], 3)
+
+  /// A write to a lost connection fails, and is no interruption. Unlike `SIG_IGN`, a handler is not inherited by ssh.
+  init() { signal(SIGPIPE) { _ in } }
 
   func say(_ text: String, terminator: String = "\n") {
     _ = try? FileDescriptor.standardOutput.writeAll((printableLines(text).joined(separator: "\n") + terminator).utf8)
   }
 
+  var isInterrupted: Bool { LineChannel.wait(for: POLLIN, on: [signals], until: .now) }
+
   func throwIfInterrupted() throws {
-    var signal = pollfd(fd: signals, events: Int16(POLLIN), revents: 0)
-    if poll(&signal, 1, 0) > 0 { throw CommandFailure("interrupted") }
+    if isInterrupted { throw CommandFailure("interrupted; no node was changed") }
   }
 
   /// Whether the admin answers yes.
-  func confirms(_ question: String) throws -> Bool {
+  ///
+  /// - Parameter wait: returns when the descriptor is readable.
+  func confirms(_ question: String, wait: (CInt) throws -> Void) throws -> Bool {
     say("\(question) [y/N]", terminator: " ")
-    var sources = [signals, STDIN_FILENO].map { pollfd(fd: $0, events: Int16(POLLIN), revents: 0) }
-    while poll(&sources, 2, -1) < 0, errno == EINTR {}
-    try throwIfInterrupted()
+    try wait(STDIN_FILENO)
     return ["y", "yes"].contains(readLine()?.lowercased())
+  }
+
+  /// Reads a line from the terminal, without showing it.
+  func askInSecret(_ question: String, wait: (CInt) throws -> Void) throws -> String {
+    let terminal: CInt = open("/dev/tty", O_RDWR | O_CLOEXEC)
+    defer { close(terminal) }
+    var settings: termios = termios()
+    guard tcgetattr(terminal, &settings) == 0 else {
+      throw CommandFailure("sudo: a password is required, and there is no terminal to ask on")
+    }
+    var silent: termios = settings
+    silent.c_lflag = (silent.c_lflag & ~tcflag_t(ECHO)) | tcflag_t(ECHONL)
+    tcsetattr(terminal, TCSAFLUSH, &silent)
+    defer { tcsetattr(terminal, TCSAFLUSH, &settings) }
+    try FileDescriptor(rawValue: terminal).writeAll("\(question) ".utf8)
+    try wait(terminal)
+    var line: [UInt8] = [UInt8](repeating: 0, count: 1024)
+    let count: Int = read(terminal, &line, line.count)
+    return String(decoding: line.prefix(max(0, count)).prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
   }
 }

@@ -70,8 +70,9 @@ struct InitCommand: AsyncParsableCommand {
 
   func run() async throws {
     let file = try validFile()
+    let loginNotes: [String] = try await tryHTTPChecks(of: file)
     try writeFiles(file)
-    let paragraphs = [siteNotes, await loginNotes(for: file), verifyNotes(for: file), timingNotes(for: file)]
+    let paragraphs = [siteNotes, loginNotes, verifyNotes(for: file), timingNotes(for: file)]
     for paragraph in paragraphs where !paragraph.isEmpty {
       Terminal.write("\n" + paragraph.joined(separator: "\n") + "\n")
     }
@@ -80,7 +81,9 @@ struct InitCommand: AsyncParsableCommand {
 
   private func validFile() throws -> StarterFile {
     guard let virtualAddress = InterfaceAddress(address) else {
-      throw CommandFailure("\(printable(address)): not an address with its prefix length, such as 192.168.20.10/24")
+      let hint: String = TypingMistake.hint(for: address).map { " (\($0))" } ?? ""
+      throw CommandFailure(
+        "\(printable(address)): not an address with its prefix length, such as 192.168.20.10/24\(hint)")
     }
     let entries = nodes.joined(separator: ",").split { $0 == "," || $0.isWhitespace }
     let hosts = try entries.map(NodeArgument.init)
@@ -106,7 +109,7 @@ struct InitCommand: AsyncParsableCommand {
 
   private func writeFiles(_ file: StarterFile) throws {
     NewFile.makeDirectory(directory)
-    guard try create(.clusterFile(file.text), at: filePath) else {
+    guard try create(.clusterFile(Array(file.text.utf8)), at: filePath) else {
       throw CommandFailure("\(filePath): already exists, left unchanged (edit it, or choose another --directory)")
     }
     Terminal.write("\(filePath): a new cluster file\n")
@@ -136,13 +139,22 @@ struct InitCommand: AsyncParsableCommand {
   }
 
   /// Sends each check of this host's own server once. A server that does not run yet is left to the doctor.
-  private func loginNotes(for file: StarterFile) async -> [String] {
+  ///
+  /// - Returns: The notes about checks that meet a login.
+  /// - Throws: If a check would pass on a redirect, which the proxy sends without asking the application.
+  private func tryHTTPChecks(of file: StarterFile) async throws -> [String] {
     var notes: [String] = []
     for argument in check {
       guard let url = argument.http?.url, let request = argument.request(family: file.address.family),
-        request.service.isLoopback, await request.meetsLogin(within: .seconds(5))
+        request.service.isLoopback
       else { continue }
-      notes.append("\(url) asks for a login (HTTP status 401).")
+      switch await request.blindSpotOfPlainURL(within: .seconds(5)) {
+      case .redirect(let destination):
+        let cause: String = "\(url) redirects to \(destination.url), also while the site is down"
+        throw CommandFailure(printable("nothing was written: \(cause) (use --check \(destination.url.shellWord))"))
+      case .login: notes.append("\(url) asks for a login (HTTP status 401).")
+      case nil: break
+      }
     }
     let limit = "If a proxy such as nginx sends that prompt, the check cannot see the application behind it:"
     return notes.isEmpty ? [] : notes + [limit, "\(TrackerReport.loginAdvice)."]
@@ -202,7 +214,9 @@ struct InitCommand: AsyncParsableCommand {
 
     var text = firewallStep(await FirewallOpening(for: addresses, among: interfaces))
     if !lacking.isEmpty {
-      text += step("Copy both files to the other nodes, after you have installed vipd there:", lacking.map(copyCommand))
+      text += step(
+        "Copy both files to the other nodes, after you have installed vipd there:",
+        ["vipctl apply \(filePath.shellWord)"])
     }
     return text
       + step("On every node, check the host, and start vipd:", ["vipctl doctor", "systemctl enable --now vipd"])
@@ -213,16 +227,6 @@ struct InitCommand: AsyncParsableCommand {
     guard !opening.commands.isEmpty else { return step("\(need) No firewall was found on this host.", []) }
     let lasting = opening.isTemporary ? ", and save the rules for the next boot" : ""
     return step("\(need) If this host's firewall drops them, run this\(lasting):", opening.commands)
-  }
-
-  /// tar keeps the modes and the names of the owners, and with -k, it replaces no file.
-  private func copyCommand(to node: IPAddress) -> String {
-    let target = Self.standardDirectory
-    let extraction = "tar -C \(target) -xk"
-    let hasFinalOwners = geteuid() == 0 && Account(named: "vipd") != nil
-    let repair = "cd \(target) && chown root:vipd vipd.yaml && chmod 640 vipd.yaml && chown vipd key"
-    let remote = hasFinalOwners ? extraction : "\(extraction) && \(repair)".shellWord
-    return "tar -C \(directory.shellWord) -c vipd.yaml key | ssh root@\(node) \(remote)"
   }
 
   private func step(_ sentence: String, _ commands: [String]) -> String {

@@ -10,7 +10,7 @@ struct KeygenCommand: ParsableCommand {
     commandName: "keygen",
     abstract: "Generate the key that authenticates the nodes of a cluster.",
     discussion: """
-      Run this once, on one node, and copy the file to the other nodes. Only the user vipd can read the file. An \
+      Run this once, on one node, and then apply the cluster file, which copies the key too. Only the user vipd can read the file. An \
       existing file is never replaced.
       """)
 
@@ -20,7 +20,7 @@ struct KeygenCommand: ParsableCommand {
 
   func run() throws {
     let key = NewFile.clusterKey()
-    guard output != "-" else { return Terminal.write(key.text) }
+    guard output != "-" else { return Terminal.write(String(decoding: key.contents, as: UTF8.self)) }
     if output == KeyLocation.standardPath { NewFile.makeDirectory("/etc/vipd") }
     do {
       try key.write(to: output)
@@ -30,8 +30,7 @@ struct KeygenCommand: ParsableCommand {
     Terminal.write(
       """
       \(printable(output)): a new cluster key
-      Copy it to \(KeyLocation.standardPath) on all other nodes (owner vipd, mode 600).
-      Then start vipd, or run `vipctl reload`, on every node.
+      `vipctl apply` copies \(KeyLocation.standardPath) to the nodes that have no key.
 
       """)
   }

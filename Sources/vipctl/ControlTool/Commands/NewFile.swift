@@ -5,7 +5,7 @@ import SystemPackage
 
 /// Writes a file that must not exist yet, whole or not at all.
 struct NewFile {
-  var text: String
+  var contents: [UInt8]
   var permissions: FilePermissions = [.ownerReadWrite, .groupRead, .otherRead]
   /// Nil for the user who runs vipctl.
   var owner: Account?
@@ -13,19 +13,22 @@ struct NewFile {
   var group: gid_t?
 
   /// A cluster file that only its owner and vipd's processes can read, because secrets may be added to it.
-  static func clusterFile(_ text: String) -> NewFile {
+  static func clusterFile(_ contents: [UInt8]) -> NewFile {
     // Without its own users, vipd and its helpers run as nobody.
     guard geteuid() == 0, let daemon = Account(named: "vipd") ?? Account(named: "nobody") else {
-      return NewFile(text: text, permissions: .ownerReadWrite)
+      return NewFile(contents: contents, permissions: .ownerReadWrite)
     }
-    return NewFile(text: text, permissions: [.ownerReadWrite, .groupRead], group: daemon.group)
+    return NewFile(contents: contents, permissions: [.ownerReadWrite, .groupRead], group: daemon.group)
   }
 
   /// A new cluster key that only vipd can read. Without the user vipd, the daemon reads the key as root.
   static func clusterKey() -> NewFile {
     var random = SystemRandomNumberGenerator()
-    let owner = geteuid() == 0 ? Account(named: "vipd") : nil
-    return NewFile(text: ClusterKey(using: &random).hexadecimal + "\n", permissions: .ownerReadWrite, owner: owner)
+    return clusterKey(Array((ClusterKey(using: &random).hexadecimal + "\n").utf8))
+  }
+
+  static func clusterKey(_ contents: [UInt8]) -> NewFile {
+    NewFile(contents: contents, permissions: .ownerReadWrite, owner: geteuid() == 0 ? Account(named: "vipd") : nil)
   }
 
   /// Creates vipd's directory if it is missing, as without the package. vipd can enter it, whatever the umask is.
@@ -48,7 +51,7 @@ struct NewFile {
         if let owner { try require(fchown(file.rawValue, owner.id, owner.group)) }
         // In a user namespace that lacks the group, vipd cannot switch to it either.
         if let group, fchown(file.rawValue, geteuid(), group) != 0, errno != EINVAL { throw Errno(rawValue: errno) }
-        try file.writeAll(text.utf8)
+        try file.writeAll(contents)
         try require(fsync(file.rawValue))
       }
     } catch {

@@ -170,8 +170,8 @@ struct NodeArgument {
   init(_ text: Substring) throws {
     let parts = text.split(separator: "=", maxSplits: 1)
     guard let address = IPAddress(parts.last ?? ""), address.isUnicast, !address.isLoopback else {
-      throw ValidationError(
-        "'\(text)' has no host address (write NAME=ADDRESS without a prefix length, such as web1=192.168.20.11)")
+      let usual: String = "write NAME=ADDRESS without a prefix length, such as web1=192.168.20.11"
+      throw ValidationError("'\(text)' has no host address (\(parts.last.flatMap(TypingMistake.hint) ?? usual))")
     }
     self.address = address
     name = parts.count == 2 ? String(parts[0]) : address.description.replacing(":", with: "-")
@@ -200,7 +200,8 @@ struct CheckArgument {
     guard !Self.isList(text) else {
       throw ValidationError("a comma does not separate checks (repeat --check; write a comma within a URL as %2C)")
     }
-    if text.hasPrefix("http://") || text.hasPrefix("https://") {
+    if let scheme = text.prefixMatch(of: /(?i)https?:\/\//) {
+      let text: String = scheme.0.lowercased() + text[scheme.range.upperBound...]
       kind = "http"
       value = text.yaml
       http = ClusterConfiguration.HTTPCheck(url: text)
@@ -213,6 +214,8 @@ struct CheckArgument {
     } else if Self.plainKinds.contains(prefix) {
       kind = prefix
       value = rest.yaml
+    } else if text.contains(/^[\w-]+(\.[\w-]+)+(:\d+)?(\/|$)/) {
+      throw ValidationError("a URL needs its scheme (write https://\(text), or http://\(text))")
     } else {
       throw ValidationError("write a URL, tcp=PORT, process=NAME, unit=NAME, script=PATH, or docker=SERVICE")
     }

@@ -1,0 +1,166 @@
+import Configuration
+import ConfigurationFiles
+import ControlAPI
+import Doctor
+import Glibc
+import HealthChecks
+import HostTools
+import NetworkTypes
+import Peers
+import Status
+import TextOutput
+
+/// One node's part in `vipctl apply`: a transaction on its cluster file.
+final class ApplyAgent {
+  private static let statusTimeout: Duration = .seconds(10)
+
+  /// The host at the time when the lock was taken.
+  private(set) var before: HostState = HostState()
+  private let files: NodeFiles
+  private let client: ControlClient
+  private var change: ApplyRequest.Change?
+  /// Whether ``restore()`` has anything to do.
+  private var isInstalled: Bool = false
+  private var recheck: Duration?
+
+  init(path: String) async throws {
+    files = try NodeFiles(path: path)
+    let outcome: ClusterFile.Outcome? = files.original.map { ClusterFile.parse(bytes: $0, fileName: path) }
+    // An edit that was never reloaded may name another socket.
+    let standard: String = ClusterConfiguration.Control.standardSocket
+    let sockets: [String] = [Terminal.variable("VIPD_SOCKET"), outcome?.controlSocket].compactMap(\.self)
+    let socket: String? = sockets.first { access($0, F_OK) == 0 }
+    client = ControlClient(endpoint: .unix(path: socket ?? standard), timeout: Self.statusTimeout)
+
+    before = try await observe()
+    before.addresses = Set(HostInterface.all().flatMap(\.addresses).map(\.ip))
+    guard let file = outcome?.configuration else { return }
+    before.membership = Membership(of: file, onHostWith: Set(before.addresses.map(\.description)))
+    if FileTrust().problem(with: path) == nil { before.file = files.original }
+  }
+
+  func perform(_ request: ApplyRequest) async throws -> ApplyResponse {
+    switch request {
+    case .open, .heartbeat: throw CommandFailure("the node is open already")
+    case .readKey: return .key(try NodeFiles.key())
+    case .stage(let change): return .trial(try await stage(change))
+    case .observe(let asksForRecheck): return .host(try await observe(asksForRecheck: asksForRecheck))
+    case .install(let isForced): try await install(isForced: isForced)
+    case .restore: try await restore()
+    case .commit:
+      let hasForeignEdit: Bool = !before.isFileInEffect && files.original != change?.file
+      if isInstalled { files.commit(keepingOriginal: hasForeignEdit) }
+      isInstalled = false
+    }
+    return .done
+  }
+
+  /// Undoes what was not committed. Nobody may be left to tell, so a failure goes to the system's log.
+  func finish() async {
+    do {
+      try await restore()
+    } catch {
+      withVaList([]) { vsyslog(LOG_ERR, "vipctl apply: the rollback has failed (see `vipctl status`)", $0) }
+    }
+  }
+
+  private func observe(asksForRecheck: Bool = false) async throws -> HostState {
+    var host: HostState = HostState(
+      digest: try files.read().map(ClusterFile.digest), keyFingerprint: NodeFiles.keyFingerprint)
+    guard let status = try await status() else { return host }
+    guard status.freshness != nil else {
+      throw CommandFailure("vipd \(printable(status.version)) is still running (upgrade and restart it first)")
+    }
+    if asksForRecheck {
+      recheck = status.uptime
+      try await client.requestRecheck()
+    }
+    host.daemon = DaemonState(status, recheck: recheck)
+    return host
+  }
+
+  /// Nil if vipd is not running.
+  private func status() async throws -> NodeStatus? {
+    do {
+      return try await client.status()
+    } catch {
+      if case .unreachable(_, let code) = error, code == ENOENT || code == ECONNREFUSED { return nil }
+      throw error
+    }
+  }
+
+  /// A client that gives up together with the admin's vipctl, because the agent does not notice that while it waits.
+  private func client(for change: ApplyRequest.Change) -> ControlClient {
+    ControlClient(endpoint: client.endpoint, timeout: client.timeout, longTimeout: change.timeLimit)
+  }
+
+  private func stage(_ change: ApplyRequest.Change) async throws -> Trial {
+    guard !isInstalled else { throw CommandFailure("a file is installed already") }
+    let localOnly: [IPAddress: String] = HostInterface.all().localOnlyAddresses
+    let file: ClusterConfiguration = try ClusterFile.parse(
+      bytes: change.file, fileName: files.path, localOnly: localOnly
+    ).get()
+    var trial: Trial = Trial(brokenScripts: brokenScripts(in: file))
+    self.change = change
+    guard before.daemon != nil else { return trial }
+    try files.stage(change.file)
+    defer { files.removeStaged() }
+    do throws(ClientFailure) {
+      trial.plan = try await client(for: change).reload(ReloadRequest(isDryRun: true, isStaged: true)).plan
+    } catch {
+      guard case .notApplied(_, let plan) = error else { throw error }
+      trial.plan = plan
+    }
+    return trial
+  }
+
+  /// The trial of a reload runs only the health checks. A hook would fail at the next change of the role.
+  private func brokenScripts(in file: ClusterConfiguration) -> [String] {
+    func scripts(in file: ClusterConfiguration?) -> [ClusterConfiguration.Script] {
+      guard let file, let node = try? file.node(holding: before.addresses) else { return [] }
+      return file.scripts(on: node.name).filter { !$0.isTracker }
+    }
+    let running: [UInt8]? = before.isFileInEffect ? files.original : nil
+    let known: [ClusterConfiguration.Script] = scripts(
+      in: running.flatMap { ClusterFile.parse(bytes: $0, fileName: "").configuration })
+    let new: [ClusterConfiguration.Script] = scripts(in: file).filter { script in
+      !known.contains { $0.command == script.command && $0.user == script.user }
+    }
+    return new.compactMap { ScriptValidation($0.command, user: $0.user).problem }.uniqued
+  }
+
+  private func install(isForced: Bool) async throws {
+    guard let change, !isInstalled else { throw CommandFailure("no file is staged") }
+    let now: HostState = try await observe()
+    guard now.digest == before.digest, now.daemon?.digest == before.daemon?.digest else {
+      throw CommandFailure("it has got another file since the trial")
+    }
+    isInstalled = true
+    if let key = change.key { try files.addKey(key) }
+    try await files.install(change.file)
+    if before.daemon != nil { _ = try await client(for: change).reload(ReloadRequest(isForced: isForced)) }
+  }
+
+  /// Restores what vipd ran, and what was on disk. The two differ if the admin has edited the node's file in place.
+  private func restore() async throws {
+    guard isInstalled else { return }
+    isInstalled = false
+    try files.restore()
+    guard let old = before.daemon, let now = try await observe().daemon else { return }
+    guard now.digest != old.digest || now.keyFingerprint != old.keyFingerprint || before.isFileInEffect else { return }
+    if before.isFileInEffect { return try await reloadByForce() }
+    guard let running = change?.runningFile, ClusterFile.digest(of: running) == old.digest else {
+      throw CommandFailure("no node has a copy of the file that it ran")
+    }
+    try await files.install(running)
+    do {
+      try await reloadByForce()
+    } catch {
+      try files.restore()
+      throw error
+    }
+    try files.restore()
+  }
+
+  private func reloadByForce() async throws { _ = try await client.reload(ReloadRequest(isForced: true)) }
+}

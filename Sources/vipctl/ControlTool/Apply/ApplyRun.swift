@@ -1,0 +1,273 @@
+import Configuration
+import ConfigurationFiles
+import ControlAPI
+import Glibc
+import HostTools
+import Peers
+import TextOutput
+
+/// One run of `vipctl apply`: it tries the file on all nodes, shows the plan, and performs the steps of the ``Rollout``.
+struct ApplyRun {
+  /// How long a trial or a reload may take, in addition to `--timeout`. Both wait for new health checks.
+  static let stepTime: Duration = .seconds(60)
+  private static let pollInterval: Duration = .milliseconds(250)
+
+  private let contents: [UInt8]
+  private let file: ClusterConfiguration
+  private let options: ApplyCommand
+  private let fleet: Fleet
+  private let survey: Survey
+  private var nodes: [ApplyNode]
+  private var trials: [String: Trial] = [:]
+  /// The lines of the plan, for each node.
+  private var sections: [(node: String, lines: [String])] = []
+  /// The nodes that stand in the way.
+  private var obstacles: [String] = []
+  /// The cluster key that the nodes without one get.
+  private var key: [UInt8]?
+
+  private var digest: String { ClusterFile.digest(of: contents) }
+  private var stepLimit: Duration { Self.stepTime + options.timeout.duration }
+
+  init(_ contents: [UInt8], file: ClusterConfiguration, _ options: ApplyCommand, through fleet: Fleet) throws {
+    self.contents = contents
+    self.file = file
+    self.options = options
+    self.fleet = fleet
+    survey = try Survey(for: file, options, through: fleet)
+    nodes = survey.nodes.ordered(as: survey.known)
+  }
+
+  mutating func perform() throws {
+    try accountForAbsentNodes()
+    if obstacles.isEmpty {
+      if !options.force, let obstacle = nodes.obstacleToLeaving {
+        throw CommandFailure("no node was changed: \(obstacle) (see `vipctl status`, or use --force)")
+      }
+      key = try findKey()
+      try tryFile()
+    }
+    for lines in sections.map(\.lines).uniqued {
+      let names: [String] = sections.filter { $0.lines == lines }.map(\.node)
+      fleet.console.say((["\(names.inWords):"] + lines).joined(separator: "\n  "))
+    }
+    guard obstacles.isEmpty else {
+      throw CommandFailure("no node was changed, because the trial failed on \(obstacles.inWords) (see above)")
+    }
+    guard !options.dryRun else { return }
+    let changing: [String] = nodes.filter(\.needsChange).map(\.name)
+    if !changing.isEmpty {
+      guard try options.yes || fleet.confirms("Apply it to \(changing.inWords), in this order?") else {
+        throw CommandFailure("no node was changed")
+      }
+      try rollOut()
+    }
+    reportSuccess()
+  }
+
+  // MARK: The trial
+
+  private mutating func accountForAbsentNodes() throws {
+    let heard: [String] = nodes.flatMap { $0.before.daemon?.liveNodes ?? [] }
+    let all: [String] = (survey.known + heard).uniqued
+    if let name = options.skip.first(where: { !all.contains($0) }) {
+      throw CommandFailure("--skip \(name): the nodes are \(all.sorted().inWords)")
+    }
+    guard file.nodes.contains(where: { !options.skip.contains($0.name.rawValue) }) else {
+      throw CommandFailure("--skip leaves no node")
+    }
+    for name in all {
+      if let (lines, isObstacle) = absence(of: name) {
+        sections.append((name, lines))
+        if isObstacle { obstacles.append(name) }
+      }
+    }
+  }
+
+  /// Why the file is not tried on a node; nil if it is.
+  private func absence(of name: String) -> (lines: [String], isObstacle: Bool)? {
+    let isMember: Bool = file.nodes.contains { $0.name.rawValue == name }
+    if options.skip.contains(name) {
+      return ([isMember ? "skipped (apply the file again later)" : "skipped (disable vipd there)"], false)
+    }
+    if survey.departed.contains(name) { return (["has joined another cluster, and is left alone"], false) }
+    if let node = nodes.first(where: { $0.name == name }) {
+      let isHidden: Bool = node.before.daemon == nil && nodes.isAlive(name)
+      return isHidden ? (["vipd runs, but vipctl cannot reach it there (see `vipctl status`)"], true) : nil
+    }
+    guard let lines = survey.failures[name]?.flatMap(printableLines).uniqued else {
+      return (["it runs, but no node's file names it any more (stop vipd there, or add `--skip \(name)`)"], true)
+    }
+    if nodes.isAlive(name) || survey.responders.contains(name) { return (lines, true) }
+    if isMember {
+      return (lines + ["if it is down, add `--skip \(name)`, and apply the file again later"], true)
+    }
+    return (["is down, and keeps its old file (disable vipd there when it returns)"] + lines, false)
+  }
+
+  /// The key of the cluster or, before its first start, the one that `init` has written beside the file.
+  private func findKey() throws -> [UInt8]? {
+    guard file.needsKey, nodes.contains(where: { !$0.before.hasKey && $0.role != .removed }) else { return nil }
+    // A key on a host without a cluster file may be left over from another cluster.
+    let isNewCluster: Bool = options.skip.isEmpty && !nodes.contains { $0.before.hasKey && $0.before.isSetUp }
+    if isNewCluster, let key = try Self.key(beside: options.file) { return key }
+    guard let donor = nodes.keyDonor, let link = survey.links[donor.name] else { return nil }
+    guard case .key(let key) = try fleet.ask(link, to: .readKey) else { throw CommandFailure.unexpectedResponse }
+    return key
+  }
+
+  /// - Throws: If a stranger has put the key there, as anyone can in /tmp.
+  private static func key(beside file: String) throws -> [UInt8]? {
+    let path: String = (file.directoryPrefix ?? ".") + "/key"
+    var key: stat = stat()
+    var draft: stat = stat()
+    guard lstat(path, &key) == 0, stat(file, &draft) == 0 else { return nil }
+    guard let bytes = SmallFile.head(path), (try? Secret.clusterKeys(in: bytes)) != nil else { return nil }
+    guard [0, geteuid(), draft.st_uid, Account(named: "vipd")?.id].contains(key.st_uid) else {
+      throw CommandFailure("no node was changed: \(path) belongs to \(userName(key.st_uid)) (use a private directory)")
+    }
+    return bytes
+  }
+
+  private func change(for node: ApplyNode) -> ApplyRequest.Change {
+    let copies: [[UInt8]] = node.before.isFileInEffect ? [] : nodes.compactMap(\.before.file)
+    return ApplyRequest.Change(
+      file: contents, runningFile: copies.first { ClusterFile.digest(of: $0) == node.before.daemon?.digest },
+      key: node.before.hasKey || node.role == .removed ? nil : key, timeLimit: stepLimit)
+  }
+
+  private mutating func tryFile() throws {
+    let results: [Result<ApplyResponse, any Error>] = ask(nodes, within: stepLimit, isInterruptible: true) { node in
+      .stage(change(for: node))
+    }
+    try fleet.console.throwIfInterrupted()
+    for (index, result) in results.enumerated() {
+      let node: ApplyNode = nodes[index]
+      do {
+        guard case .trial(let trial) = try result.get() else { throw CommandFailure.unexpectedResponse }
+        trials[node.name] = trial
+        let isUnchanged: Bool = node.before.digest == digest && trial.plan?.verdict ?? .unchanged == .unchanged
+        nodes[index].needsChange = !isUnchanged || change(for: node).key != nil
+        sections.append((node.name, lines(for: trial, on: nodes[index])))
+        if trial.isRefused, nodes[index].needsChange, !options.force { obstacles.append(node.name) }
+      } catch {
+        sections.append((node.name, printableLines("\(error)")))
+        obstacles.append(node.name)
+      }
+    }
+  }
+
+  private func lines(for trial: Trial, on node: ApplyNode) -> [String] {
+    guard node.needsChange else { return ["already has this file"] }
+    let before: HostState = node.before
+    let change: ApplyRequest.Change = change(for: node)
+    var lines: [String] = trial.plan?.lines ?? ["vipd is not running, so the file was checked, but not tried"]
+    lines += trial.brokenScripts.map { "refused: a hook or an alert cannot run: \($0)" }
+    if change.key != nil { lines.append("gets the cluster key") }
+    if !before.isFileInEffect, before.digest != nil, before.digest != digest {
+      lines.append("the file on disk is not in effect, and is kept as \(options.path).previous")
+    }
+    if before.daemon != nil, !before.isFileInEffect, change.runningFile == nil {
+      lines.append("a rollback is impossible, because no node has a copy of the file that is in effect")
+    }
+    return lines
+  }
+
+  // MARK: The rollout
+
+  private func rollOut() throws {
+    var rollout: Rollout = Rollout(nodes, digest: digest, isForced: options.force, timeout: options.timeout.duration)
+    let begin: ContinuousClock.Instant = .now
+    while rollout.step != .end {
+      let step: Rollout.Step = rollout.step
+      rollout.record(outcome(of: step), at: .now - begin)
+      if rollout.step == step { fleet.pause(for: Self.pollInterval) }
+      if fleet.console.isInterrupted { rollout.interrupt() }
+      for line in rollout.takeMessages() { fleet.console.say(line) }
+    }
+    let results: [Result<ApplyResponse, any Error>] = ask(nodes, within: Fleet.shortLimit) { _ in
+      .observe(recheck: false)
+    }
+    // Another program may have replaced a file meanwhile.
+    let hasOtherFile: Bool = results.contains { result in
+      guard case .success(.host(let host)) = result else { return false }
+      return host.digest != digest
+    }
+    guard rollout.failure != nil || hasOtherFile else { return }
+    for (node, result) in zip(nodes, results) {
+      if case .success(.host(let now)) = result {
+        fleet.console.say("\(node.name) \(now.description(since: node.before, newDigest: digest))")
+      } else {
+        fleet.console.say(
+          "\(node.name) does not respond; it restores its old file by itself, unless it has crashed or was told to keep the new one"
+        )
+      }
+    }
+    throw CommandFailure("the file was not applied to all nodes (see above; it is safe to run this command again)")
+  }
+
+  private func outcome(of step: Rollout.Step) -> Rollout.Outcome {
+    switch step {
+    case .install(let name): outcome(of: .install(isForced: options.force), on: [name], within: stepLimit)
+    case .restore(let name): outcome(of: .restore, on: [name], within: stepLimit)
+    case .commit(let name): outcome(of: .commit, on: [name], within: Fleet.shortLimit)
+    case .observe(let all, let recheck): outcome(of: .observe(recheck: recheck), on: all, within: Fleet.shortLimit)
+    case .end: .done
+    }
+  }
+
+  private func outcome(of request: ApplyRequest, on names: [String], within limit: Duration) -> Rollout.Outcome {
+    let asked: [ApplyNode] = nodes.filter { names.contains($0.name) }
+    var daemons: [String: DaemonState] = [:]
+    for (node, result) in zip(asked, ask(asked, within: limit) { _ in request }) {
+      if case .failure(let error) = result { return .failed("\(node.name): \(error)") }
+      if case .success(.host(let host)) = result { daemons[node.name] = host.daemon }
+    }
+    if case .observe = request { return .observed(daemons) }
+    return .done
+  }
+
+  private func ask(
+    _ nodes: [ApplyNode], within limit: Duration, isInterruptible: Bool = false,
+    for request: (ApplyNode) -> ApplyRequest
+  )
+    -> [Result<ApplyResponse, any Error>]
+  {
+    fleet.ask(
+      nodes.compactMap { node in survey.links[node.name].map { ($0, request(node)) } }, within: limit,
+      isInterruptible: isInterruptible)
+  }
+
+  private func reportSuccess() {
+    let members: [ApplyNode] = nodes.filter { $0.role != .removed }
+    fleet.console.say("The file is on \(members.map(\.name).sorted().inWords).")
+    let steps: [(node: String, text: String)] = nodes.reversed().compactMap { node in
+      let step: String? = node.remainingStep(needsRestart: trials[node.name]?.plan?.needsRestart == true)
+      let all: [String] = [keyStep(for: node), step].compactMap(\.self)
+      return all.isEmpty ? nil : (node.name, all.joined(separator: "; then "))
+    }
+    for text in steps.map(\.text).uniqued {
+      fleet.console.say("Left to do on \(steps.filter { $0.text == text }.map(\.node).sorted().inWords): \(text)")
+    }
+  }
+
+  private func keyStep(for node: ApplyNode) -> String? {
+    guard file.needsKey, node.role != .removed else { return nil }
+    guard node.before.hasKey else {
+      let source: String =
+        nodes.contains(where: \.before.hasKey)
+        ? "copy the cluster key there" : "run `vipctl keygen` on one node, and apply the file again"
+      return key == nil ? source : nil
+    }
+    let donor: ApplyNode? = nodes.keyDonor
+    let fingerprint: String? =
+      key.flatMap { try? Secret.clusterKeys(in: $0) }?.sealing.fingerprint ?? donor?.before.keyFingerprint
+    // During a rotation, nodes with different first keys still hear each other.
+    let hearsDonor: Bool =
+      node.name != donor?.name && node.before.daemon?.liveNodes.contains { $0 == donor?.name } == true
+    let own: String? = node.before.daemon?.keyFingerprint ?? node.before.keyFingerprint
+    guard let fingerprint, fingerprint != own, !hearsDonor else { return nil }
+    return
+      "it has another cluster key, which was not overwritten: delete \(KeyLocation.standardPath) there, and apply the file again"
+  }
+}

@@ -1,0 +1,86 @@
+// What `vipctl apply` and its agent on each node say to each other. Each request but a heartbeat gets one response.
+
+import ControlAPI
+import NetworkTypes
+
+/// What the admin's vipctl asks of a node.
+enum ApplyRequest: Codable, Sendable {
+  /// Take the node's lock, and describe the host. This comes first, and only once.
+  case open(path: String)
+  /// Send the cluster key, for a new node.
+  case readKey
+  /// Try a file, without changing anything.
+  case stage(Change)
+  /// Replace the cluster file with the staged one, and reload.
+  case install(isForced: Bool)
+  /// Describe the host. With `recheck`, the nodes first repeat their checks, and only newer evidence counts from then on.
+  case observe(recheck: Bool)
+  /// Keep the new file.
+  case commit
+  case restore
+  case heartbeat
+
+  /// What a node is to get.
+  struct Change: Codable, Sendable {
+    var file: [UInt8]
+    /// The file that its vipd runs, if that is not the one on its disk, and another node has it.
+    var runningFile: [UInt8]?
+    /// The cluster key, if the node has none.
+    var key: [UInt8]?
+    /// After this time, the admin's vipctl no longer waits for the trial or the reload.
+    var timeLimit: Duration
+  }
+}
+
+/// What a node's agent answers.
+enum ApplyResponse: Codable, Sendable {
+  /// The agent runs as root. It says so unasked.
+  case ready
+  case host(HostState)
+  case key([UInt8])
+  case trial(Trial)
+  case done
+  case failure(String)
+}
+
+/// What a node has at one moment.
+struct HostState: Codable, Sendable {
+  var addresses: Set<IPAddress> = []
+  /// The digest of the cluster file on disk; nil if there is none.
+  var digest: String?
+  /// The file itself, if it is valid, and only root can have written it. Only the response to `open` has it.
+  var file: [UInt8]?
+  /// The cluster of that file, whoever has written it.
+  var membership: Membership?
+  /// The fingerprint of the key file; empty if that is damaged, and nil if there is none.
+  var keyFingerprint: String?
+  /// Nil if vipd is not running.
+  var daemon: DaemonState?
+
+  /// Whether the host has a cluster file, or runs vipd.
+  var isSetUp: Bool { digest != nil || daemon != nil }
+  var hasKey: Bool { keyFingerprint != nil || daemon?.keyFingerprint != nil }
+  var isFileInEffect: Bool { daemon != nil && daemon?.digest == digest }
+
+  /// Which file the node has, compared with the time before `apply`: `has the old file`.
+  func description(since before: HostState, newDigest: String) -> String {
+    func name(_ digest: String?) -> String {
+      if digest == nil { return "no file" }
+      if digest == newDigest { return "the new file" }
+      return digest == (before.daemon?.digest ?? before.digest) ? "the old file" : "another file"
+    }
+    guard let daemon else { return "has \(name(digest)), and vipd is not running" }
+    if isFileInEffect { return "has \(name(digest))" }
+    return "runs \(name(daemon.digest)), but has \(name(digest)) on disk, which a restart would apply"
+  }
+}
+
+/// The result of trying a file on one node.
+struct Trial: Codable, Sendable {
+  /// Nil if vipd is not running there.
+  var plan: ReloadPlan?
+  /// The new hooks and alerts whose programs cannot run there.
+  var brokenScripts: [String] = []
+
+  var isRefused: Bool { plan?.verdict == .refused || !brokenScripts.isEmpty }
+}

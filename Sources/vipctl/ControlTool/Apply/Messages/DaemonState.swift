@@ -1,0 +1,101 @@
+import Configuration
+import NetworkTypes
+import Status
+
+/// What `vipctl apply` needs of a node's status. An unprivileged daemon writes that, so it never names a host to
+/// connect to.
+struct DaemonState: Codable, Sendable {
+  /// A virtual router in which the node takes part, as the node sees it.
+  struct Router: Codable, Sendable {
+    var name: String
+    var addresses: [String]
+    var holders: [String]
+    /// Why clients may get no answer; nil if nothing speaks against it.
+    var fault: String?
+    /// Whether that fault is that no node reaches the addresses.
+    var isUnreachable: Bool = false
+    /// Whether the holder is new, or its hooks still run.
+    var isInTransition: Bool = false
+    /// Whether this node is fit to hold the addresses.
+    var isFitHere: Bool = true
+
+    /// A change may rename a virtual router, or replace its addresses.
+    func isSame(asNamed other: String, with others: [String]) -> Bool {
+      name == other || addresses.contains(where: others.contains)
+    }
+  }
+
+  var node: String
+  var path: String
+  /// The digest of the file that is in effect.
+  var digest: String
+  var membership: Membership
+  var keyFingerprint: String?
+  /// The nodes that send hellos, or hold an address.
+  var liveNodes: [String] = []
+  var routers: [Router] = []
+  var hooks: [HookStatus] = []
+  /// Whether the node is healthy, and each address has a ready successor.
+  var isReady: Bool = true
+  /// Whether the node's own checks and probes have run since the recheck.
+  var hasNewEvidence: Bool = true
+  /// What `vipctl wait` would wait for, if it had begun with the recheck.
+  var waitReason: String?
+}
+
+extension DaemonState {
+  /// - Parameter recheck: the daemon's uptime at the recheck; nil if there was none.
+  init(_ status: NodeStatus, recheck: Duration?) {
+    let addresses: [AddressSummary] = status.summary.addresses
+    let membership: Membership = Membership(
+      cluster: status.cluster, virtualAddresses: Set(addresses.flatMap(\.addresses)),
+      otherNodes: Set(status.peers.map(\.address)))
+    self.init(
+      node: status.node, path: status.configuration.file, digest: status.configuration.digest, membership: membership,
+      keyFingerprint: status.fingerprint, hooks: status.hooks)
+    liveNodes = status.nodes.filter(\.isAlive).map(\.node) + addresses.flatMap(\.holders)
+    let roles: [NodeReport.Role] = status.nodes.first { $0.node == status.node }?.report?.roles ?? []
+    routers = addresses.map { address in Router(address, role: roles.first { $0.name == address.virtualRouter }) }
+    isReady = status.health.isHealthy && status.drain == nil && addresses.allSatisfy { $0.isReady && $0.state >= .held }
+    guard let recheck else { return }
+    hasNewEvidence = status.hasOwnEvidence(since: recheck)
+    waitReason = WaitCommand.lines(for: status.waitReasons(since: recheck, plainNodes: [])).first
+  }
+}
+
+extension DaemonState.Router {
+  fileprivate init(_ address: AddressSummary, role: NodeReport.Role?) {
+    self.init(name: address.virtualRouter, addresses: address.addresses, holders: address.holders)
+    isFitHere = role?.fault == nil || address.state == .unhealthy
+    isInTransition = address.areHooksUnfinished || address.hasJustMoved && address.outsideView != nil
+    guard address.state < .held else { return }
+    fault = "\(address.affectedTitle) is \(address.stateInWords)"
+    guard let view = address.outsideView, view.state?.isFailure == true else { return }
+    fault = "`verify` fails for \(address.affectedTitle): \(view.sentence)"
+    isUnreachable = !view.hasResponse
+  }
+}
+
+/// What shows the cluster to which a host belongs.
+struct Membership: Codable, Sendable {
+  var cluster: String
+  var virtualAddresses: Set<String>
+  /// The addresses of the nodes, without the host's own.
+  var otherNodes: Set<String>
+
+  /// Whether `file` continues this cluster. It may rename the cluster, or replace its addresses, but not both.
+  func isContinued(by file: ClusterConfiguration) -> Bool {
+    let new: Membership = Membership(of: file, onHostWith: [])
+    if !virtualAddresses.isDisjoint(with: new.virtualAddresses) { return true }
+    return cluster == new.cluster
+      && (otherNodes.isEmpty && file.nodes.count == 1 || !otherNodes.isDisjoint(with: new.otherNodes))
+  }
+}
+
+extension Membership {
+  init(of file: ClusterConfiguration, onHostWith own: Set<String>) {
+    self.init(
+      cluster: file.name, virtualAddresses: Set(file.virtualRouters.flatMap(\.addresses).map(\.ip.description)),
+      otherNodes: Set(file.nodes.flatMap(\.addresses).map(\.description)).subtracting(own))
+  }
+}

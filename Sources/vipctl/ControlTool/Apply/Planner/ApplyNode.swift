@@ -1,0 +1,97 @@
+import Configuration
+import NetworkTypes
+
+/// A node of the running cluster or of the new file, and its place in the order of `vipctl apply`.
+struct ApplyNode: Sendable {
+  /// The order of the changes. A node that leaves a virtual router must hand over while the others still listen to it,
+  /// and an added node would take the addresses if the others did not know it yet.
+  enum Role: Sendable, Comparable {
+    case removed, leaving, standby, holder, added
+  }
+
+  let name: String
+  let before: HostState
+  let role: Role
+  /// The virtual routers that continue without this node.
+  let leftRouters: [DaemonState.Router]
+  /// Whether the file or the key has to be installed there.
+  var needsChange: Bool = true
+
+  init(_ name: String, before: HostState, under file: ClusterConfiguration) {
+    self.name = name
+    self.before = before
+    let routers: [DaemonState.Router] = before.daemon?.routers ?? []
+    leftRouters = routers.filter { router in
+      let successors: [ClusterConfiguration.VirtualRouterEntry] = file.virtualRouters.filter {
+        router.isSame(asNamed: $0.name.rawValue, with: $0.addresses.map(\.ip.description))
+      }
+      return !successors.isEmpty && !successors.flatMap(\.candidates).contains { $0.node.rawValue == name }
+    }
+    role =
+      if !file.nodes.contains(where: { $0.name.rawValue == name }) { .removed } else if !leftRouters.isEmpty {
+        .leaving
+      } else if routers.isEmpty { .added } else if routers.contains(where: { $0.holders.contains(name) }) {
+        .holder
+      } else { .standby }
+  }
+
+  /// The name of the cluster to which the host belongs, if `file` is not for that one.
+  func otherCluster(than file: ClusterConfiguration) -> String? {
+    // A node that a file has removed, and that still runs, has no virtual router.
+    let isActive: Bool = before.daemon?.routers.isEmpty == false
+    guard let membership = isActive ? before.daemon?.membership : before.membership else { return nil }
+    return membership.isContinued(by: file) ? nil : membership.cluster
+  }
+
+  /// Why `apply` must not change this host; nil if it may.
+  func obstacle(under file: ClusterConfiguration, path: String) -> String? {
+    if let cluster = otherCluster(than: file) {
+      return "it belongs to another cluster, \(cluster) (to move it, stop vipd there, and delete \(path))"
+    }
+    guard let daemon = before.daemon else { return nil }
+    if daemon.node != name { return "this host is \(daemon.node), not \(name)" }
+    return daemon.path == path ? nil : "vipd reads \(daemon.path), not \(path) (see --path)"
+  }
+
+  /// What is left to do after the node has the new file; nil if nothing is.
+  func remainingStep(needsRestart: Bool) -> String? {
+    let isRunning: Bool = before.daemon != nil
+    if role == .removed { return isRunning ? "run `systemctl disable --now vipd` there" : nil }
+    if isRunning { return needsRestart ? "run `systemctl restart vipd && vipctl wait` there" : nil }
+    return "run `vipctl doctor` and `systemctl enable --now vipd` there"
+  }
+}
+
+extension [ApplyNode] {
+  /// The nodes in the order in which they change. In each role, the last node of the file is first.
+  func ordered(as names: [String]) -> [ApplyNode] {
+    names.reversed().compactMap { name in first { $0.name == name } }.sorted { $0.role < $1.role }
+  }
+
+  /// Whether a vipd hears this node, or sees it hold an address.
+  func isAlive(_ name: String) -> Bool { contains { $0.before.daemon?.liveNodes.contains(name) == true } }
+
+  /// Why clients would suffer because a holder leaves a virtual router; nil if each has a fit successor that stays.
+  var obstacleToLeaving: String? {
+    for node in self {
+      for router in node.leftRouters where router.holders.contains(node.name) {
+        func isSame(_ other: DaemonState.Router) -> Bool { router.isSame(asNamed: other.name, with: other.addresses) }
+        let staying: [ApplyNode] = filter { !$0.leftRouters.contains(where: isSame) }
+        let successors: [DaemonState.Router] = staying.flatMap { $0.before.daemon?.routers.filter(isSame) ?? [] }
+        if successors.contains(where: \.isFitHere) { continue }
+        return
+          "\(node.name) holds \(router.addresses.first ?? router.name), and no node of the new file is ready to take over"
+      }
+    }
+    return nil
+  }
+
+  /// The node whose key file the nodes without a key get: one that runs with that key, or else any that has one.
+  var keyDonor: ApplyNode? {
+    let members: [ApplyNode] = filter { $0.role != .removed }.reversed()
+    let running: [ApplyNode] = members.filter { $0.before.daemon?.keyFingerprint != nil }
+    guard running.isEmpty else { return running.first { $0.before.keyFingerprint == $0.before.daemon?.keyFingerprint } }
+    let owners: [ApplyNode] = members.filter { $0.before.keyFingerprint?.isEmpty == false }
+    return owners.first { $0.before.digest != nil } ?? owners.first
+  }
+}
