@@ -16,6 +16,8 @@ final class NodeContext {
 
   /// The cluster file that is in effect.
   private(set) var cluster: ClusterConfiguration
+  /// The addresses of ``cluster`` that this node leaves out. See ``RefusedAddresses``.
+  var withheldAddresses: Set<IPAddress>
   private var digest: String
   /// When ``cluster`` was last replaced.
   private(set) var configuredAt = Instant.now()
@@ -32,6 +34,7 @@ final class NodeContext {
   ) {
     self.name = name
     cluster = file.cluster
+    withheldAddresses = RefusedAddresses.withheld(from: file.cluster, given: store.state)
     digest = file.digest
     self.driver = driver
     self.reporter = reporter
@@ -41,7 +44,7 @@ final class NodeContext {
   }
 
   /// The virtual routers of ``cluster`` in which this node participates.
-  var ownRouters: [VirtualRouterConfiguration] { cluster.virtualRouters(for: name) }
+  var ownRouters: [VirtualRouterConfiguration] { cluster.virtualRouters(for: name, without: withheldAddresses) }
 
   func use(_ file: LoadedConfiguration) {
     digest = file.digest

@@ -75,8 +75,9 @@ actor RunningNode {
   init(_ setup: Setup, loop: EpollLoop, host: any HostNetwork) throws {
     let store = StateStore(setup.storage, logger: setup.logger)
     let cluster = setup.configuration.cluster
+    let withheld: Set<IPAddress> = RefusedAddresses.withheld(from: cluster, given: store.state)
     let node = Node(
-      name: setup.node.rawValue, configurations: cluster.virtualRouters(for: setup.node),
+      name: setup.node.rawValue, configurations: cluster.virtualRouters(for: setup.node, without: withheld),
       keys: setup.configuration.key.keys, persistedState: store.state.members ?? PersistedState(),
       seed: .random(in: 0 ... .max))
 
@@ -99,7 +100,7 @@ actor RunningNode {
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
     alerts = Alerts(context, monitor: monitor)
     monitorDriver = MonitorDriver(
-      monitor, context, history: setup.history, verifications: trackers.verifications, alerts: alerts)
+      monitor, context, history: setup.history, trackers: trackers, alerts: alerts)
     drains = DrainStore(context: context)
     reloader = Reloader(
       context, source: setup.source, loaded: setup.configuration, trackers: trackers, hooks: hooks,
@@ -130,6 +131,7 @@ actor RunningNode {
     watchdog?.feedIfDue(at: .now())
     driver.batch {
       drains.restore(at: .now())
+      reloader.refusedAddresses.remember([])
       trackers.applyConfiguration()
       driver.submit(.start(interfaces))
       hooks.start()
@@ -178,7 +180,7 @@ actor RunningNode {
     let hostAddresses = Set(driver.node.host.interfaces.flatMap(\.addresses).map(\.ip))
     let nextNode = setup.isNodeFixed ? nil : try? next.node(holding: hostAddresses)
     let nextName = nextNode?.name ?? context.name
-    let plan = RestartPlan(from: context.cluster, as: context.name, to: next, as: nextName)
+    let plan = RestartPlan(from: context, to: next, as: nextName)
     if let obstacle = obstacle(to: plan, with: next, as: nextName) {
       stop(because: obstacle)
       return
@@ -202,7 +204,7 @@ actor RunningNode {
     if plan.kept.isEmpty, !plan.dropped.isEmpty {
       return "a restart with a cluster file that continues none of this node's virtual routers"
     }
-    let routers = next.virtualRouters(for: name)
+    let routers = next.virtualRouters(for: name, without: context.store.state.refusedAddresses ?? [])
     if routers != context.ownRouters, let reason = driver.checks.rejection(of: routers) {
       return "a restart with a cluster file that a reload would reject: \(reason)"
     }
@@ -252,7 +254,9 @@ actor RunningNode {
     return try await reloader.reload(request)
   }
 
-  func checkForEdits() async { await reloader.checkForEdits() }
+  func checkForEdits() async { await reloader.examineDisk() }
+
+  private func probeWithheldAddresses() async { await reloader.probeWithheldAddresses() }
 
   private func startPendingReload() {
     guard isReloadPending else { return }
@@ -264,7 +268,10 @@ actor RunningNode {
 
   private func perform(_ directive: DaemonDirective, at now: Instant) {
     switch directive {
-    case .remember(let persistedState): context.store.update { $0.members = persistedState }
+    case .remember(let persistedState):
+      let hasNewAddresses: Bool = persistedState.heldAddresses != context.store.state.members?.heldAddresses
+      context.store.update { $0.members = persistedState }
+      if hasNewAddresses, !context.isStopping { trackers.applyVerifications() }
     case .recheck(let names): trackers.recheck(names, at: now)
     case .drainEnded: drains.recordExpiry()
 
@@ -276,7 +283,7 @@ actor RunningNode {
     case .transition(let transition, let router, let cause):
       reporter.record(transition, of: router, reason: reason(for: transition, in: router, at: now), cause: cause)
     case .moved(let move): reporter.record(move)
-    case .membersChanged: reporter.statusChanged()
+    case .statusChanged: reporter.statusChanged()
     case .log(let message): reporter.logger.log(message)
     case .publish(let notice):
       reporter.publish(notice.topic == .peer ? .peer : .address, notice.text, virtualRouter: notice.virtualRouter)
@@ -314,7 +321,12 @@ actor RunningNode {
   private func detectSilentChanges(at now: Instant) {
     let hasConnectionProblems = setup.connections?.status.problems.isEmpty == false
     reporter.detectSilentChanges(of: driver.node, hasConnectionProblems: hasConnectionProblems, at: now)
-    if reloader.takeDueEditCheck(at: now) { Task(executorPreference: loop) { await self.checkForEdits() } }
+    if !reloader.isReloading, reloader.disk.takeDueComparison(at: now) {
+      Task(executorPreference: loop) { await self.checkForEdits() }
+    }
+    if !reloader.isReloading, reloader.refusedAddresses.takeDueProbe(at: now) {
+      Task(executorPreference: loop) { await self.probeWithheldAddresses() }
+    }
     // A member that has never answered becomes a problem after a while.
     if now - context.configuredAt < PeerTiming.gracePeriod * 2 { reporter.statusChanged() }
   }
@@ -352,15 +364,32 @@ extension RunningNode: ControlSource {
   private func dispatch(_ command: ControlCommand, risks: [VRID: HandoverRisks]) async throws(ControlFailure)
     -> ControlConfirmation
   {
-    let drainCommands = DrainCommands(
-      context: context, drains: drains, connections: setup.connections, monitor: monitor, risks: risks)
     switch command {
     case .reload(let request): return try await reload(request)
-    case .drain(let request): return ControlConfirmation(try await drainCommands.drain(request))
-    case .resume: return ControlConfirmation(try await drainCommands.resume())
+    case .drain(let request):
+      if !request.isForced { try await requireRestartableFiles() }
+      let handler = DrainHandler(context: context, drains: drains, connections: setup.connections, risks: risks)
+      return ControlConfirmation(try await handler.drain(request))
+    case .resume(let scope):
+      let handler = ResumeHandler(context: context, drains: drains, monitor: monitor, risks: risks)
+      return ControlConfirmation(try await handler.resume(scope))
     case .move(let successor, let words):
       return try await MoveHandler(context: context, risks: risks).move(words, to: successor)
     }
+  }
+
+  /// A reboot usually follows a drain, and must bring the same vipd back.
+  private func requireRestartableFiles() async throws(ControlFailure) {
+    await reloader.examineDisk()
+    guard let obstacle = reloader.disk.restartObstacle else { return }
+    throw ControlFailure("\(context.name) was not drained: \(obstacle); `vipctl drain --force` drains it anyway")
+  }
+
+  func requestRecheck() {
+    let uptime: Duration = .now() - context.startedAt
+    monitor.change { $0.requestRecheck(atUptime: uptime) }
+    reloader.disk.request()
+    reporter.statusChanged()
   }
 
   /// Makes the texts on another thread than the control server's, which has other clients.

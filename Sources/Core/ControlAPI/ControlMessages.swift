@@ -67,3 +67,12 @@ public struct ReloadRequest: Sendable, Hashable {
     return options.isEmpty ? "" : "?" + options.map { name, _ in "\(name)=true" }.joined(separator: "&")
   }
 }
+
+/// What a `resume` ends. The raw values are the queries of its request.
+public enum ResumeScope: String, Sendable {
+  /// A drain, the pins, and the demotions, unless this node's port is closed.
+  case usual = ""
+  /// The same, whatever the other nodes' surveys say.
+  case forced = "force=true"
+  case onlyDrain = "only=drain"
+}

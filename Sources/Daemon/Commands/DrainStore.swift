@@ -52,7 +52,7 @@ struct DrainStore {
     return receipt
   }
 
-  /// Ends the drain, and also this node's demotions, and the pins that `vipctl move` has set on it.
+  /// Ends the drain, and also this node's demotions as a holder, and the pins that `vipctl move` has set on it.
   func resume() -> SaveReceipt {
     if current != nil { context.reporter.announce(.daemon, "an admin has ended the drain") }
     // The node comes first, so that the receipt also covers the demotions and pins that it removes from the state.
@@ -66,6 +66,16 @@ struct DrainStore {
     let receipt = context.store.updateWithReceipt { $0.drain = earlier }
     context.driver.submit(.drainFailed(restoring: earlier?.drain(at: .now())))
     return receipt
+  }
+
+  /// Ends the drain, and nothing else, because the new holder does not answer.
+  func takeBack() -> SaveReceipt { undo(restoring: nil, because: "the other nodes cannot connect to the new holder") }
+
+  /// Waits for the disk, and returns the end of a sentence about a failure; empty if the change is saved.
+  nonisolated(nonsending) func saveWarning(_ receipt: SaveReceipt) async -> String {
+    guard let failure = await receipt.failure() else { return "" }
+    guard current == nil else { return "; the drain is not saved and ends if vipd restarts: \(failure)" }
+    return "; this is not saved, and the node is drained or demoted again if vipd restarts: \(failure)"
   }
 
   /// Announces and saves that the node has ended the drain at its time limit.

@@ -12,6 +12,7 @@ import Status
 /// The state that the connections of the Unix socket share, or those of the TCP port. It runs on their event loop.
 actor ControlClients {
   private static let maxHeaderFields = 100
+  private static let recheckVerb: String = "recheck"
   /// How long responses in progress may take when the server stops.
   private static let closeTimeout = TimeAmount.milliseconds(300)
 
@@ -157,6 +158,15 @@ actor ControlClients {
     return promise.futureResult
   }
 
+  /// Returns at once. However many clients ask, at most one request waits for the VRRP thread.
+  func requestRecheck() {
+    guard verbsInProgress.insert(Self.recheckVerb).inserted else { return }
+    Task {
+      await source.requestRecheck()
+      verbsInProgress.remove(Self.recheckVerb)
+    }
+  }
+
   /// Makes the next request get a new status. Returns at once, on any thread.
   nonisolated func discardStatus() { eventLoop.execute { self.assumeIsolated { $0.cache = nil } } }
 
@@ -172,8 +182,13 @@ actor ControlClients {
   func endLookUp() { pendingLookUps -= 1 }
 
   /// Sends a command to the daemon, one of each kind at a time.
-  func start(_ command: ControlCommand, respondingTo promise: EventLoopPromise<ControlResponse>) {
-    Task { promise.succeed(await perform(command)) }
+  ///
+  /// - Parameter hangUp: the end of the client's connection. It cancels a reload, because the admin may undo the edit.
+  func start(
+    _ command: ControlCommand, respondingTo promise: EventLoopPromise<ControlResponse>, hangUp: EventLoopFuture<Void>
+  ) {
+    let task: Task<Void, Never> = Task { promise.succeed(await perform(command)) }
+    if case .reload = command { hangUp.whenComplete { _ in task.cancel() } }
   }
 
   private func perform(_ command: ControlCommand) async -> ControlResponse {

@@ -13,8 +13,8 @@ public enum ControlCommand: Sendable {
   ///
   /// - Parameter only: names of virtual routers, or addresses. Empty for all that the node can hold.
   case move(to: String, only: [String])
-  /// Ends a drain, all demotions, and a move to this node.
-  case resume
+  /// Ends a drain, the demotions, and a move to this node.
+  case resume(ResumeScope)
 
   /// The command's name in messages.
   var verb: String {
@@ -93,6 +93,12 @@ extension ControlCommand {
     }
     guard !node.isEmpty else { throw ControlFailure("to: name the node that takes over (to=NODE)") }
     return .move(to: node, only: selection)
+  }
+
+  static func resume(query: Substring) throws(ControlFailure) -> ControlCommand {
+    if let scope = ResumeScope(rawValue: String(query)) { return .resume(scope) }
+    guard query != "force=false" else { return .resume(.usual) }
+    throw ControlFailure("\(query.prefix(maxQuoted)): unknown option (use force=true or only=drain)")
   }
 
   private static func nameAndValue(of option: Substring) -> (String, String)? {

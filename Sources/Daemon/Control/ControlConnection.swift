@@ -168,7 +168,8 @@ final class ControlConnection: ChannelInboundHandler {
     case .success(.events): startStream(head)
     case .success(.history): sendReadout { .json(.ok, $0.history.record) }
     case .success(.reload): perform(query, as: ControlCommand.reload(query:))
-    case .success(.resume): perform(.resume)
+    case .success(.recheck): requestRecheck()
+    case .success(.resume): perform(query, as: ControlCommand.resume(query:))
     case .success(.move): perform(query, as: ControlCommand.move(query:))
     case .success(.drain): perform(query, as: ControlCommand.drain(query:))
     }
@@ -183,6 +184,12 @@ final class ControlConnection: ChannelInboundHandler {
       if self.transport == .tcp { shown.status = readout.publicDigest.applied(to: readout.status.redacted) }
       self.send(render(shown))
     }
+  }
+
+  /// A recheck changes nothing, so whoever can use the Unix socket may ask for one.
+  private func requestRecheck() {
+    clients.assumeIsolated { $0.requestRecheck() }
+    send(.json(.ok, ControlConfirmation("all nodes are asked to repeat their checks")))
   }
 
   private func perform(_ query: Substring, as parse: (Substring) throws(ControlFailure) -> ControlCommand) {
@@ -206,7 +213,7 @@ final class ControlConnection: ChannelInboundHandler {
     let promise = context.eventLoop.makePromise(of: ControlResponse.self)
     promise.futureResult.assumeIsolated().whenSuccess { self.send($0) }
     // On its own thread: the names of users and groups may come from a server that does not respond.
-    HostThread.run { [clients] in
+    HostThread.run { [clients, hangUp = context.channel.closeFuture] in
       let refusal = clients.permissions.refusal(of: caller, to: verb)
       let name = caller.name
       if !caller.isRoot {
@@ -217,7 +224,7 @@ final class ControlConnection: ChannelInboundHandler {
         return promise.succeed(.refusal(.forbidden, refusal))
       }
       clients.logger.notice("control: \(name) asked to \(verb)")
-      clients.eventLoop.execute { clients.assumeIsolated { $0.start(command, respondingTo: promise) } }
+      clients.eventLoop.execute { clients.assumeIsolated { $0.start(command, respondingTo: promise, hangUp: hangUp) } }
     }
   }
 

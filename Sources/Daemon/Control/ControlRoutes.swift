@@ -19,13 +19,14 @@ enum ControlRoute: String, CaseIterable, Sendable {
   case move = "/v1/move"
   case drain = "/v1/drain"
   case resume = "/v1/resume"
+  case recheck = "/v1/recheck"
 
   /// Whether the route changes something. Commands are POST requests, and accepted only on the Unix socket, which
   /// identifies the client.
   var isCommand: Bool {
     switch self {
     case .index, .health, .clusterHealth, .metrics, .status, .events, .history: false
-    case .reload, .move, .drain, .resume: true
+    case .reload, .move, .drain, .resume, .recheck: true
     }
   }
 
@@ -56,7 +57,8 @@ enum ControlRoute: String, CaseIterable, Sendable {
     case .reload: "reload the cluster file; ?dry_run=true&force=true (Unix socket only)"
     case .move: "move addresses to a node; ?to=NODE&only=ADDRESS (Unix socket only)"
     case .drain: "move the addresses to other nodes; ?for=SECONDS&force=true (Unix socket only)"
-    case .resume: "end a drain, a demotion, or a move (Unix socket only)"
+    case .resume: "end a drain, a demotion, or a move; ?force=true (Unix socket only)"
+    case .recheck: "make all nodes repeat their checks and probes (Unix socket only)"
     }
   }
 

@@ -10,6 +10,9 @@ public protocol ControlSource: Sendable {
   /// Executes an admin's command, and returns when it is complete.
   nonisolated(nonsending) func execute(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation
 
+  /// Asks all nodes to repeat their health checks and probes, and this one to examine its files on disk.
+  func requestRecheck() async
+
   /// The events of this node.
   var events: EventBroadcaster { get }
 }

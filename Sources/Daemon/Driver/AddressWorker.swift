@@ -48,6 +48,7 @@ actor AddressWorker {
     /// The multicast groups to join. Packets to the `sampled` groups are only counted, for diagnosis.
     var groups: (wanted: Set<GroupMembership>, sampled: Set<GroupMembership>)?
     var countsTraffic = false
+    var routeQueries: [RouteQuery] = []
     var isEmpty = true
 
     /// The events for the connections' thread, with the settings first.
@@ -72,6 +73,7 @@ actor AddressWorker {
       case .announce(let vrid, let all): announcements[vrid] = all
       case .join(let wanted, let sampled): groups = (wanted, sampled)
       case .countTraffic: countsTraffic = true
+      case .lookUpRoutes(let queries): routeQueries = queries
       }
     }
   }
@@ -155,6 +157,7 @@ extension AddressWorker {
       report(.notJoined(failures.mapValues(\.description)))
     }
     if mail.countsTraffic { reportTraffic() }
+    if !mail.routeQueries.isEmpty { reportRoutes(mail.routeQueries) }
   }
 
   /// Makes the kernel match the desired state, and sends the announcements.
@@ -172,6 +175,20 @@ extension AddressWorker {
       let mayLog = messageLimiter.suppressed("\(failure)", at: .now()) != nil
       if mayLog { logger.warning("\(failure)") }
     }
+  }
+
+  private func reportRoutes(_ queries: [RouteQuery]) {
+    var routes: [Uplink: DefaultRoute] = [:]
+    for query in queries {
+      do throws(HostNetworkFailure) {
+        routes[query.uplink] = .via(
+          interface: try host.interfaceToDistantHosts(query.uplink.family, from: query.source))
+      } catch {
+        // A blackhole, `unreachable`, and `prohibit` give other errors. An admin has wanted those.
+        routes[query.uplink] = error.code == ENETUNREACH ? .missing : .via(interface: nil)
+      }
+    }
+    report(.defaultRoutes(routes))
   }
 
   private func reportTraffic() {

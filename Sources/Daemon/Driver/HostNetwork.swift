@@ -66,10 +66,12 @@ protocol HostNetwork: AnyObject, Sendable {
   func interfaces() throws(HostNetworkFailure) -> [NetworkInterface]
   /// The number of packets that each interface has received since it exists.
   func receivedPackets() -> [Int: UInt64]
+  /// The index of the interface through which the kernel would send to a distant host. Sends nothing.
+  func interfaceToDistantHosts(_ family: IPFamily, from source: IPAddress?) throws(HostNetworkFailure) -> Int?
   /// Makes the kernel ask again, with the next packet, for the neighbors that have not answered yet on these
   /// interfaces.
   func forgetUnresolvedNeighbors(on interfaces: Set<Int>)
-  /// The descriptor that is readable when links or addresses have changed.
+  /// The descriptor that is readable when links, addresses, or default routes have changed.
   var changeDescriptor: CInt { get }
   /// Reads the waiting notifications, and returns whether any of them matters.
   func drainChanges() -> Bool

@@ -29,7 +29,7 @@ public struct Helper {
   private var definitions: JobDefinitions
   /// The running jobs other than hooks, by their IDs.
   private var tasks: [String: Task<Void, Never>] = [:]
-  /// The signal of each tracker job, by its ID.
+  /// The signal of each tracker job and port survey, by its ID.
   private var recheckSignals: [String: WakeSignal] = [:]
   /// Canceled tasks, whose scripts may still run.
   private let canceledTasks = DispatchGroup()
@@ -143,16 +143,20 @@ extension Helper {
         }
       }
     case .recheck(let tracker): recheckSignals[tracker]?.raise()
-    case .verify(let digest):
-      let verifier = Verifier(try definitions.verification(digest))
+    case .verify(let digest, let omitted):
+      var verification: ClusterConfiguration.Verification = try definitions.verification(digest)
+      verification.addresses.removeAll(where: Set(omitted ?? []).contains)
+      let verifier = Verifier(verification)
       tasks[id] = Task(executorPreference: loop) { await verifier.run(report: report) }
     case .outageSurvey(let digest):
       let verifier = Verifier(try definitions.verification(digest))
       tasks[id] = Task(executorPreference: loop) { await verifier.runOutageSurveys { report(.outageSurvey($0)) } }
     case .portSurvey(let digest, let liveNodes):
       let verifier = Verifier(try definitions.verification(digest))
+      let signal: WakeSignal = WakeSignal()
+      recheckSignals[id] = signal
       tasks[id] = Task(executorPreference: loop) {
-        await verifier.runPortSurveys(liveNodes: liveNodes ?? []) { report(.portSurvey($0)) }
+        await verifier.runPortSurveys(liveNodes: liveNodes ?? [], recheck: signal, report: report)
       }
     case .follow(let target):
       let runner = hooks.runner(for: id)

@@ -39,13 +39,15 @@ struct Verifier {
     await loop.sleep(until: .now() + Self.interval * Double.random(in: 0..<1))
     var hasFailed = false
     while !Task.isCancelled {
-      let next = Instant.now() + Self.interval
+      let begin: Instant = .now()
       let result = await attemptAll(surveys: hasFailed && !candidates.isEmpty)
       hasFailed = result.attempt.isFailure
       if !Task.isCancelled {
-        report(.attempt(result.attempt, outageSurvey: result.outageSurvey, failedAddresses: result.failedAddresses))
+        report(
+          .attempt(
+            result.attempt, outageSurvey: result.outageSurvey, failedAddresses: result.failedAddresses, begin: begin))
       }
-      await loop.sleep(until: next)
+      await loop.sleep(until: begin + Self.interval)
     }
   }
 
@@ -59,22 +61,27 @@ struct Verifier {
     }
   }
 
-  /// Reports a survey every ten seconds, until the task is cancelled. In between, only the live nodes that are closed are
-  /// tried again, because an open one may limit the rate of connections.
-  func runPortSurveys(liveNodes: [String], report: (PortSurvey) -> Void) async {
+  /// Reports a survey every ten seconds, and on request, until the task is cancelled. In between, only the live nodes
+  /// that are closed are tried again, because an open one may limit the rate of connections. No node is tried more than
+  /// once a second.
+  func runPortSurveys(liveNodes: [String], recheck: WakeSignal, report: (Job.Result) -> Void) async {
     await loop.sleep(until: .now() + Self.interval * Double.random(in: 0..<1))
     while !Task.isCancelled {
-      let nextSurvey = Instant.now() + PortSurvey.interval
-      var nextRetry = Instant.now() + Self.interval
+      _ = recheck.take()
+      let begin: Instant = .now()
+      let nextSurvey: Instant = begin + PortSurvey.interval
+      var nextTry: Instant = begin + Self.interval
       var survey = await surveyPorts().updated(liveNodes: liveNodes)
       while !Task.isCancelled {
-        report(survey)
-        guard let closed = survey.liveClosedNodes, nextRetry < nextSurvey else { break }
-        await loop.sleep(until: nextRetry)
-        nextRetry = .now() + Self.interval
+        report(.portSurvey(survey, begin: begin))
+        await loop.sleep(until: nextTry)
+        guard let closed = survey.liveClosedNodes, nextTry < nextSurvey, !recheck.isRaised else { break }
+        nextTry = .now() + Self.interval
         survey = survey.updated(with: await surveyPorts(only: closed), liveNodes: liveNodes)
       }
-      await loop.sleep(until: nextSurvey)
+      await recheck.interrupting { await CheckLoop.shared.sleep(until: nextSurvey) }
+      // A request wakes the surveys of all virtual routers at once.
+      if recheck.isRaised { await loop.sleep(until: .now() + Self.interval * Double.random(in: 0..<0.5)) }
     }
   }
 

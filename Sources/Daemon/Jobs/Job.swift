@@ -23,10 +23,10 @@ enum Job: Codable, Sendable {
   ///   - mesh: the service in Swarm's routing mesh that the tracker checks, if any.
   ///   - isQuiet: whether results that only repeat the last ones may be left out.
   case tracker(digest: String, wasUp: Bool?, mesh: MeshService?, isQuiet: Bool? = nil)
-  /// Run the check of the tracker job with the given ID now. That job reports the result.
+  /// Run the tracker job or the port survey with the given ID now. That job reports the result.
   case recheck(of: String)
-  /// Connect to the addresses of a virtual router once a second.
-  case verify(digest: String)
+  /// Connect to the addresses of a virtual router once a second, except to those that no node is meant to hold yet.
+  case verify(digest: String, except: [IPAddress]? = nil)
   /// Connect to the port of `verify` on the other nodes' own addresses once a second.
   case outageSurvey(digest: String)
   /// Connect to the port of `verify` on the other nodes' own addresses every ten seconds, and once a second on those
@@ -49,13 +49,11 @@ enum Job: Codable, Sendable {
 
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
-    case attempt(ConnectionAttempt, outageSurvey: OutageSurvey?, failedAddresses: [IPAddress]?)
+    case attempt(ConnectionAttempt, outageSurvey: OutageSurvey?, failedAddresses: [IPAddress]?, begin: Instant?)
     case outageSurvey(OutageSurvey)
-    case portSurvey(PortSurvey)
+    /// `begin` is that of the last survey of all nodes.
+    case portSurvey(PortSurvey, begin: Instant?)
     case hooks(HookProgress)
-    /// Short forms of ``hooks(_:)``, which only a helper of version 0.11 sends, during a downgrade.
-    case followed
-    case scriptFailed(String)
     /// The alert was delivered.
     case delivered
     /// The services in the routing mesh; nil if the Swarm does not respond now.
@@ -65,12 +63,12 @@ enum Job: Codable, Sendable {
     case failed(String, retryAfter: Duration? = nil)
 
     private enum CodingKeys: String, CodingKey {
-      case tracker, attempt, portSurvey, followed, scriptFailed, hooks, delivered, mesh, failed
+      case tracker, attempt, portSurvey, hooks, delivered, mesh, failed
       case outageSurvey = "crossCheck"
     }
 
     private enum AttemptCodingKeys: String, CodingKey {
-      case _0, failedAddresses
+      case _0, failedAddresses, begin
       case outageSurvey = "crossCheck"
     }
   }
@@ -103,8 +101,6 @@ extension Job.Result {
   /// Nil for the results of other jobs than ``Job/follow(_:)``.
   var hookProgress: HookProgress? {
     switch self {
-    case .followed: .done
-    case .scriptFailed(let warning): HookProgress(warning: warning)
     case .failed(let failure, _): HookProgress(failure: failure)
     case .hooks(let progress): progress
     case .tracker, .attempt, .outageSurvey, .portSurvey, .delivered, .mesh: nil

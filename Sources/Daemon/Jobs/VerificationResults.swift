@@ -42,10 +42,11 @@ final class VerificationResults: Sendable {
     }
   }
 
-  func record(_ survey: PortSurvey, for name: String) {
+  func record(_ survey: PortSurvey, begin: Instant?, for name: String) {
     let previous = state.withLock { state in
       let previous = state.byRouter[name]?.reachability(at: .now()).portSurvey
       state.byRouter[name]?.portSurvey = (survey, .now())
+      state.byRouter[name]?.portSurveyBegin = begin
       return previous
     }
     if survey != previous { events.wakeListeners() }
@@ -68,14 +69,20 @@ final class VerificationResults: Sendable {
 
   func record(_ result: Job.Result, target: String, for name: String) {
     var result = result
+    var hasLostHelper: Bool = false
     if case .failed(let cause, _) = result {
-      result = .attempt(.impossible(cause), outageSurvey: nil, failedAddresses: nil)
+      hasLostHelper = true
+      result = .attempt(.impossible(cause), outageSurvey: nil, failedAddresses: nil, begin: nil)
     }
-    guard case .attempt(let attempt, let survey, let failedAddresses) = result else { return }
+    guard case .attempt(let attempt, let survey, let failedAddresses, let begin) = result else { return }
     let change = state.withLock { state in
       if attempt == .answered { state.reachedTargets.insert(target) }
-      return state.byRouter[name]?.attempts.record(
+      let change: AttemptLog.Change? = state.byRouter[name]?.attempts.record(
         attempt, outageSurvey: survey, failedAddresses: failedAddresses, at: .now(), wallClock: .wallClock)
+      let isTolerated: Bool = attempt.isFailure && state.byRouter[name]?.reachability(at: .now()).isFailure == false
+      state.byRouter[name]?.attemptBegin = isTolerated ? nil : begin
+      state.byRouter[name]?.hasLostHelper = hasLostHelper
+      return change
     }
     guard let change else { return }
     if let outage = change.endedOutage {

@@ -1,4 +1,5 @@
 import Configuration
+import NetworkTypes
 import Status
 
 /// The daemon's part of `verify`: decides which jobs the helper has. They report to ``results``.
@@ -6,6 +7,8 @@ final class Verifications {
   let results: VerificationResults
   /// The digest of each running verification, by the virtual router's name.
   private var running: [String: String] = [:]
+  /// The addresses that each of them leaves out.
+  private var omitted: [String: [IPAddress]] = [:]
   /// The virtual routers whose standbys this node, as the holder, connects to.
   private var outageSurveys: Set<String> = []
   /// The other nodes whose hellos arrive.
@@ -14,8 +17,11 @@ final class Verifications {
   init(reportingTo results: VerificationResults) { self.results = results }
 
   /// Starts the `verify` jobs of `routers`, and ends all other such jobs. Unchanged jobs continue.
+  ///
+  /// - Parameter omissions: given a verification's addresses, those that it must leave out.
   func apply(
-    _ routers: [ClusterConfiguration.VirtualRouterEntry], of cluster: ClusterConfiguration, with helper: HelperLink
+    _ routers: [ClusterConfiguration.VirtualRouterEntry], of cluster: ClusterConfiguration,
+    omitting omissions: ([IPAddress]) -> [IPAddress], with helper: HelperLink
   ) {
     var wanted: [String: ClusterConfiguration.Verification] = [:]
     for router in routers { wanted[router.name.rawValue] = cluster.verification(of: router) }
@@ -27,14 +33,18 @@ final class Verifications {
     results.expect(wanted)
     for router in routers {
       let name = router.name.rawValue
-      guard let verification = wanted[name], running[name] != verification.digest else { continue }
-      let digest = verification.digest
+      guard let verification = wanted[name] else { continue }
+      let isNew: Bool = running[name] != verification.digest
+      let except: [IPAddress] = omissions(verification.addresses)
+      guard omitted.updateValue(except, forKey: name) != except || isNew else { continue }
       let target = verification.targetDigest
-      helper.start("verify \(name)", .verify(digest: digest), timeout: AttemptLog.maxAge) { [results] result in
+      let job: Job = .verify(digest: verification.digest, except: except.isEmpty ? nil : except)
+      helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { [results] result in
         results.record(result, target: target, for: name)
       }
-      startPortSurvey(of: name, verification, with: helper)
+      if isNew { startPortSurvey(of: name, verification, with: helper) }
     }
+    omitted = omitted.filter { wanted[$0.key] != nil }
     running = wanted.mapValues(\.digest)
   }
 
@@ -45,13 +55,17 @@ final class Verifications {
     results.recordLiveNodes(liveNodes)
   }
 
+  func repeatPortSurveys(with helper: HelperLink) {
+    for name in running.keys { helper.recheck("port survey \(name)") }
+  }
+
   private func startPortSurvey(
     of name: String, _ verification: ClusterConfiguration.Verification, with helper: HelperLink
   ) {
     guard !verification.candidates.isEmpty else { return }
     helper.start("port survey \(name)", .portSurvey(digest: verification.digest, liveNodes: liveNodes)) {
       [results] result in
-      if case .portSurvey(let survey) = result { results.record(survey, for: name) }
+      if case .portSurvey(let survey, let begin) = result { results.record(survey, begin: begin, for: name) }
     }
   }
 

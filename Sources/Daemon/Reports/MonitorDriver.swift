@@ -12,7 +12,7 @@ final class MonitorDriver {
   private let monitor: SharedMonitor
   private let context: NodeContext
   private let history: History
-  private let verifications: Verifications
+  private let trackers: TrackerSupervisor
   private let alerts: Alerts
   /// The ID of the subscription to this node's events.
   private var listener: UInt64 = 0
@@ -20,12 +20,12 @@ final class MonitorDriver {
   private var hasNews: Bool = false
   private var isStopped: Bool = false
 
-  init(_ monitor: SharedMonitor, _ context: NodeContext, history: History, verifications: Verifications, alerts: Alerts)
+  init(_ monitor: SharedMonitor, _ context: NodeContext, history: History, trackers: TrackerSupervisor, alerts: Alerts)
   {
     self.monitor = monitor
     self.context = context
     self.history = history
-    self.verifications = verifications
+    self.trackers = trackers
     self.alerts = alerts
   }
 
@@ -59,7 +59,7 @@ final class MonitorDriver {
         case .log(let message): logger.log(message)
         case .publish(let event): events.publish(event)
         case .serviceStatus(let line): ServiceManager.notify("STATUS=\(line)")
-        case .report, .demotion, .surveyOutages, .surveyPorts, .alert: break
+        case .report, .demotion, .surveyOutages, .surveyPorts, .recheck, .alert: break
         }
       }
       return directives
@@ -71,6 +71,7 @@ final class MonitorDriver {
   /// Performs the directives that need the VRRP thread.
   private func finishUpdate(_ directives: [ClusterMonitor.Directive]) {
     guard !isStopped else { return }
+    let verifications: Verifications = trackers.verifications
     deadline = .now() + (hasNews ? ClusterMonitor.minInterval : monitor.latest.interval)
     for directive in directives {
       switch directive {
@@ -83,6 +84,7 @@ final class MonitorDriver {
         if !context.isStopping { verifications.surveyOutages(only: Set(names), with: context.helper(.checks)) }
       case .surveyPorts(let liveNodes):
         if !context.isStopping { verifications.surveyPorts(liveNodes: liveNodes, with: context.helper(.checks)) }
+      case .recheck: if !context.isStopping { trackers.recheckAll() }
       case .record, .log, .publish, .serviceStatus: break
       }
     }

@@ -32,7 +32,8 @@ struct StatusInputs: Sendable {
   private let hooks: [String: HookJob]
   private let monitor: SharedMonitor
 
-  private let file: ConfigurationStatus
+  private var file: ConfigurationStatus
+  private let filesExaminedAt: Instant
   private let publicDigest: PublicDigest
   /// The problem that the cluster file does not name this node; nil if the file names it.
   private let absence: Problem?
@@ -65,9 +66,14 @@ struct StatusInputs: Sendable {
     file = ConfigurationStatus(
       setup.source.path, digest: reloader.digest, loaded: now - context.configuredAt,
       rejected: errors?.joined(separator: "\n"))
+    file.restartObstacle = reloader.disk.restartObstacle
+    filesExaminedAt = reloader.disk.examinedAt
     publicDigest = reloader.publicDigest
     absence = reloader.absence
-    fileProblems = reloader.diskProblems + [reloader.keyProblem, reloader.pendingRestart].compactMap(\.self)
+    let diskProblems: [Problem] = reloader.disk.problems(wasReloadRejected: reloader.lastRejection != nil)
+    fileProblems =
+      diskProblems + reloader.refusedAddresses.problems
+      + [reloader.keyProblem, reloader.pendingRestart].compactMap(\.self)
   }
 
   var snapshot: StatusSnapshot {
@@ -80,6 +86,7 @@ struct StatusInputs: Sendable {
     snapshot.trackers = configuration.trackers.compactMap { trackers[$0.name.rawValue]?.status(at: now) }
     snapshot.hooks = hookStatuses
     snapshot.verifyLogs = verifyLogs
+    snapshot.filesExaminedAt = filesExaminedAt - startedAt
     return snapshot
   }
 
@@ -157,6 +164,8 @@ extension RunningTracker {
     status.streak = max(report.successes, report.failures)
     status.checks = report.checks
     status.timeouts = report.timeouts
+    status.isFalling = status.up && report.failures > 0
+    status.lastBegin = status.pending ? nil : report.lastCheckBegin
     return status
   }
 }

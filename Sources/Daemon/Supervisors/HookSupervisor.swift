@@ -82,7 +82,7 @@ final class HookSupervisor {
     for entry in context.cluster.virtualRouters {
       let job = jobs[entry.name.rawValue]
       guard !entry.notify.isEmpty || job != nil else { continue }
-      let isOutdated = job?.target.digest != entry.hookDigest
+      let isOutdated = job?.target.digest != entry.hookDigest || job?.target.withheldAddresses != withheld(from: entry)
       guard isOutdated, let router = routers[entry.vrid] else { continue }
       assignRole(in: router.configuration, from: router.hooks.role, to: router.hooks.role, reason: reason)
     }
@@ -121,8 +121,14 @@ final class HookSupervisor {
       priority: Int(priorityForScripts(in: router).rawValue), reason: reason, peer: peer,
       lease: router.lease, controlSocket: controlSocket)
     target.haveScriptsRun = oldJob == nil && takeInheritedRole(of: router) == role
+    target.withheldAddresses = entry.flatMap(withheld)
     if oldJob?.target.role == role { target.reinstallations = oldJob?.target.reinstallations }
     begin(HookJob(target, of: router.vrid, for: helpers))
+  }
+
+  private func withheld(from entry: ClusterConfiguration.VirtualRouterEntry) -> Set<IPAddress>? {
+    let addresses: Set<IPAddress> = context.withheldAddresses.intersection(entry.addresses.map(\.ip))
+    return addresses.isEmpty ? nil : addresses
   }
 
   /// The priority that scripts are told. A check without a result does not lower it, because keepalived would have

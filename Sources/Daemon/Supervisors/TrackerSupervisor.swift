@@ -42,8 +42,18 @@ struct RunningTracker {
     guard let report = lastReport, let isUp = report.isUp else { return nil }
     var result = TrackerResult(
       isUp: isUp, weight: report.dynamicWeight, isStopping: report.isStopping, detail: isUp ? nil : report.detail)
-    if check.kind.isPolled, let begin = report.lastCheckBegin {
-      result.poll = TrackerResult.Poll(hasPassed: report.failures == 0, begin: begin, timeout: check.timeout)
+    guard let begin = report.lastCheckBegin else { return result }
+    let hasPassed: Bool = report.failures == 0
+    let isInDoubt: Bool = report.benignCause == .noQuorum
+    if check.kind.isPolled {
+      // Nodes whose helpers fall silent together notice that up to a heartbeat apart.
+      let timeout: Duration = max(check.timeout, report.isHelperFault ? HelperWatch.heartbeatInterval : .zero)
+      result.poll = TrackerResult.Poll(hasPassed: hasPassed, begin: begin, timeout: timeout)
+    } else if case .swarm = check.kind, isUp || isInDoubt {
+      // Only a lost quorum is compared. Other failures, such as the end of dockerd, cause a leader election on the other
+      // managers, which would look like the same failure.
+      result.poll = TrackerResult.Poll(
+        hasPassed: isUp || hasPassed, begin: begin, timeout: check.timeout, quorum: isInDoubt ? .doubtful : .certain)
     }
     return result
   }
@@ -81,9 +91,22 @@ final class TrackerSupervisor {
     }
     if !wanted.values.contains(where: context.cluster.dependsOnMesh) { mesh.stop() }
 
+    applyVerifications()
+  }
+
+  /// `verify` leaves out the refused addresses, and those that a virtual router is only just getting.
+  func applyVerifications() {
     let ownNames = Set(context.ownRouters.map(\.name))
     let ownRouters = context.cluster.virtualRouters.filter { ownNames.contains($0.name.rawValue) }
-    verifications.apply(ownRouters, of: context.cluster, with: context.helper(.checks))
+    let held: Set<IPAddress> = context.driver.node.newAddresses.held
+    func omissions(from addresses: [IPAddress]) -> [IPAddress] {
+      let isEstablished: Bool = addresses.contains(where: held.contains)
+      return addresses.filter { address in
+        let isNew: Bool = isEstablished && !held.contains(address)
+        return isNew || context.withheldAddresses.contains(address)
+      }
+    }
+    verifications.apply(ownRouters, of: context.cluster, omitting: omissions, with: context.helper(.checks))
   }
 
   func recheck(_ names: [String], at now: Instant) {
@@ -92,6 +115,12 @@ final class TrackerSupervisor {
       running[name]?.recheckRequestedAt = now
       context.helper(HelperKind(for: tracker.check)).recheck(tracker.jobID)
     }
+  }
+
+  /// Runs all health checks and port surveys now.
+  func recheckAll() {
+    for tracker in running.values { context.helper(HelperKind(for: tracker.check)).recheck(tracker.jobID) }
+    verifications.repeatPortSurveys(with: context.helper(.checks))
   }
 
   func stopAll() {
@@ -109,7 +138,7 @@ final class TrackerSupervisor {
     guard let maxTimeout = candidates.values.map(\.check.timeout).max() else { return }
     // A single timeout gives no result, so there must be time for two checks, and for the helper to start.
     let deadline = Instant.now() + maxTimeout * 2 + HelperWatch.maxOutage
-    while .now() < deadline, candidates.values.contains(where: { $0.lastReport?.isUp == nil }) {
+    while .now() < deadline, !Task.isCancelled, candidates.values.contains(where: { $0.lastReport?.isUp == nil }) {
       await context.driver.nextEvent(before: deadline)
     }
   }
@@ -234,7 +263,9 @@ final class TrackerSupervisor {
     let last = tracker.result
     let hasFlipped = last?.isUp != result.isUp
     let hasOtherEffect = last?.weight != result.weight || last?.isStopping != result.isStopping
-    let isPollNews = tracker.recheckRequestedAt != nil || last?.poll?.hasPassed != result.poll?.hasPassed
+    let hasOtherPoll: Bool =
+      last?.poll?.hasPassed != result.poll?.hasPassed || last?.poll?.quorum != result.poll?.quorum
+    let isPollNews = tracker.recheckRequestedAt != nil || hasOtherPoll
     guard hasFlipped || hasOtherEffect || isPollNews else { return }
     if let begin = result.poll?.begin { _ = running[report.name]?.recheckRequestedAt.takeIfDue(at: begin) }
     if hasFlipped { running[report.name]?.since = .now() }
@@ -312,11 +343,14 @@ extension TrackerReport {
       dynamicWeight = dynamicWeight.map { min(max($0, -254), 254) }
       lastCheckDuration = lastCheckDuration.map { min(max($0, .zero), .seconds(86_400)) }
     case .failed(let cause, _):
+      // This counts as a failed run, so that the nodes compare it before an address moves.
       self.init(pending: tracker)
       isUp = false
+      failures = 1
+      lastCheckBegin = .now()
       isHelperFault = true
       detail = cause
-    case .attempt, .outageSurvey, .portSurvey, .delivered, .followed, .scriptFailed, .hooks, .mesh:
+    case .attempt, .outageSurvey, .portSurvey, .delivered, .hooks, .mesh:
       return nil
     }
   }

@@ -19,6 +19,8 @@ public final class WakeSignal: Sendable {
     sleeper?.cancel()
   }
 
+  public var isRaised: Bool { state.withLock { $0.isRaised } }
+
   /// Returns whether the signal was raised, and lowers it.
   public func take() -> Bool { state.withLock { exchange(&$0.isRaised, with: false) } }
 

@@ -103,6 +103,8 @@ private struct Client {
 struct FittestDaemon: ControlSource {
   let events = EventBroadcaster()
 
+  func requestRecheck() {}
+
   func readout() async -> Readout {
     let text = #"""
       {"cluster": "c", "node": "n", "version": "v", "uptime_seconds": 1, "virtual_routers": [], "trackers": [], "peers": [],

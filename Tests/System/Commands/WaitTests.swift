@@ -40,4 +40,67 @@ struct WaitTests {
       }
     }
   }
+
+  @Test("wait runs a slow check again on each node, and a failed run counts, whatever `fall` says")
+  func newEvidence() async throws {
+    let check = "script: [/usr/bin/test, '!', -e, /run/broken], interval: 1h, timeout: 10s, fall: 3"
+    try await Cluster.with(ClusterFile(trackers: ["app": check], more: ["preempt: false"]), on: .lan(nodes: 2)) {
+      cluster in
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
+      for (node, reason) in [("n1", "the last run of app has failed"), ("n2", "the checks of n2 have not all passed")] {
+        try cluster[node].perform("touch /run/broken")
+        let run = try cluster.vipctl("wait", "--timeout", "4s", on: "n1")
+        #expect(run.status == .exited(1) && run.output.contains(reason), "\(run)")
+        try cluster[node].perform("rm /run/broken")
+        try cluster.command("wait", "--timeout", "30s", on: "n1")
+      }
+    }
+  }
+
+  @Test("wait notices a port that has just been closed", arguments: ["n1", "n2"])
+  func closedPort(on node: String) async throws {
+    let file = ClusterFile(more: ["verify: {tcp: 80, failover: true}", "preempt: false"])
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("wait", "--timeout", "30s", on: node)
+      try cluster[node].filterInput("iifname eth0 tcp dport 80 drop")
+      #expect(try cluster.vipctl("wait", "--timeout", "4s", on: node).status == .exited(1))
+    }
+  }
+
+  @Test("wait fails while the file on disk is invalid or was refused, but not for an undone or a good edit")
+  func fileOnDisk() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 1), services: false) { cluster in
+      try await cluster.holder(is: "n1")
+      let good = cluster.fileText
+      func expectFailure(saying text: String) throws {
+        let run = try cluster.vipctl("wait", "--timeout", "3s", on: "n1")
+        #expect(run.status == .exited(1) && run.output.contains(text), "\(run)")
+      }
+      try cluster.write(text: good + "nonsense: [\n")
+      try expectFailure(saying: "is invalid")
+      try cluster.write(ClusterFile(trackers: ["app": "script: [/bin/false]"]))
+      #expect(try cluster.vipctl("reload", on: "n1").status == .exited(1))
+      try cluster.write(text: cluster.fileText + "# a comment\n")
+      try expectFailure(saying: "a reload refuses")
+      try cluster.write(text: good + "signing: {keys: {1: {file: /etc/vipd/missing.key}}}\n")
+      try expectFailure(saying: "is invalid")
+      for text in [good, good + "# a comment\n"] {
+        try cluster.write(text: text)
+        try cluster.command("wait", "--timeout", "30s", on: "n1")
+      }
+    }
+  }
+
+  @Test("wait returns while a new name of the virtual router, and `verify`, are rolled out")
+  func rollout() async throws {
+    var file = ClusterFile(more: ["preempt: false"])
+    try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      file.routers[0].name = "renamed"
+      file.routers[0].more.append("verify: {tcp: 80}")
+      try cluster.write(file)
+      try cluster.command("reload", on: "n1")
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
+    }
+  }
 }

@@ -42,4 +42,14 @@ struct CheckTrialTests {
     return CheckTrial(
       check: check, report: report, wasUp: wasUp, isStricterOnHolder: isStricterOnHolder, isDrained: isDrained)
   }
+
+  @Test("Privileges are advised only if the cause of a script's failure is unknown", arguments: [true, false])
+  func privileges(isMissing: Bool) throws {
+    let file = Harness.clusterFile(keys: ["track: [app]"], more: "trackers: {app: {script: [/check]}}")
+    let check = try ClusterFile.parse(text: file, fileName: "vipd.yaml").get().trackers[0]
+    var report = TrackerReport(pending: check)
+    report.isUp = false
+    report.needsNoPrivileges = isMissing
+    #expect(CheckTrial(check: check, report: report).result.text.contains("root: true") == !isMissing)
+  }
 }

@@ -46,6 +46,8 @@ final class FakeDaemon: ControlSource {
     return (status, history.log, .fixed("c3d4"))
   }
 
+  func requestRecheck() {}
+
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {
     ControlConfirmation(try await message(for: command))
   }

@@ -169,6 +169,7 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
 
   func interfaces() -> [NetworkInterface] { state.withLock { $0.interfaces } }
   func receivedPackets() -> [Int: UInt64] { [:] }
+  func interfaceToDistantHosts(_ family: IPFamily, from source: IPAddress?) -> Int? { nil }
 
   func drainChanges() -> Bool {
     var count: eventfd_t = 0

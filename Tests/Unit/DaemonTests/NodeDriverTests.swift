@@ -92,7 +92,7 @@ import Watches
   @Test("A drain or a resume that cannot be saved fails, and says so")
   func unsavedDrain() async throws {
     let harness = try Harness(Harness.clusterFile(interval: "40s"), storage: nil)
-    for command in [ControlCommand.drain(DrainRequest(isForced: false)), .resume] {
+    for command in [ControlCommand.drain(DrainRequest(isForced: false)), .resume(.usual)] {
       let failure = await #expect(throws: ControlFailure.self) { try await harness.runningNode.execute(command) }
       #expect(failure?.error.contains("is not saved") == true)
     }

@@ -106,7 +106,7 @@ import Testing
 
     unlink(clusterKey)
     symlink("/etc/passwd", clusterKey)
-    #expect(await problems() == [], "a key's content is not examined")
+    #expect(await problems().map(\.kind) == [.unreadableFile], "a damaged key would stop the next vipd too")
     unlink(clusterKey)
     harness.rewriteFile(Harness.clusterFile())
     #expect(await problems().map(\.kind) == [.unreadableFile], "an edit must not lead to a reload now")

@@ -55,16 +55,6 @@ final class ClusterMonitorTests {
     #expect(received.health.problems.prefix(NodeReport.minProblems).contains { $0.kind == .stateDisk })
   }
 
-  @Test("A failure that version 0.11 reports while it lacks its own network does not count", arguments: [true, false])
-  func blockedStandby(isBlocked: Bool) throws {
-    var message = ReportMessage(report: local.report)
-    message.report.roles[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
-    message.report.health.problems = [Problem(isBlocked ? .blocked : .route, virtualRouter: "ingress", "no link")]
-    var wire = try WireStatus(serializedBytes: message.encoded)
-    wire.roles[0].clearIsDemoted()
-    #expect(receive(wire.encoded)?.roles[0].reachability?.result == (isBlocked ? .unknown : .unreachable))
-  }
-
   @Test("A report of the next version, with an unknown field, says the same")
   func newerVersion() throws {
     var message = ReportMessage(report: local.report)

@@ -1,3 +1,4 @@
+import Failover
 import ProblemTypes
 import Testing
 
@@ -12,23 +13,45 @@ struct WaitReasonTests {
     var outlook: AddressSummary.Outlook? = .init(peers: ["swarm2", "swarm3"], isSuccessorOnProbation: false)
     var drain: DrainStatus?
     var trackers: [TrackerStatus] = []
-    var maxAge: Duration = .seconds(1)
+    /// For how long the command has run.
+    var waited: Duration = .seconds(1)
+    /// How long after its begin it has asked for a recheck; nil if it could not.
+    var requestDelay: Duration? = .zero
+    var responders = ["swarm1", "swarm2", "swarm3"]
+    var olderNodes: [String] = []
+    var filesAge: Duration = .zero
+    var reportsFreshness = true
     var plainNodes: [String] = []
 
     var reasons: [WaitReason] {
+      status.waitReasons(since: local.uptime - waited, plainNodes: plainNodes).map(\.reason)
+    }
+
+    var status: NodeStatus {
       var local = local
       local.elections[0].outlook = outlook
+      let begin = local.uptime - waited
+      // The nodes have also responded to an earlier command.
+      let earlier = begin - .seconds(30)
+      let request = requestDelay.map { begin + $0 } ?? earlier
+      func recheck(of node: String) -> Rechecks.Message {
+        Rechecks.Message(request: request, responses: ["swarm1": responders.contains(node) ? request : earlier])
+      }
+      local.recheck = recheck(of: "swarm1")
+      var reports = reports
+      for node in reports.keys where !olderNodes.contains(node) { reports[node]?.recheck = recheck(of: node) }
       let view = clusterView(local, reports: reports)
+      let freshness = view.freshness(maxRegularAge: .seconds(13), filesExaminedAt: local.uptime - filesAge)
       var router = VirtualRouterStatus(
         name: "ingress", family: .ipv4, vrid: 12, interface: "eth0", state: .active, since: .zero, priority: 200,
         effectivePriority: 200, reason: "", activeRouter: nil, addresses: [], transitions: 1, advertisementsSent: 0,
         advertisementsReceived: 0, discarded: [:], adjustments: [], interval: .seconds(1), protocolVersion: 3,
         checks: .passing)
       router.trackers = trackers.map(\.name)
-      let status = NodeStatus(
+      return NodeStatus(
         cluster: "c", node: "swarm1", version: "", uptime: local.uptime, virtualRouters: [router], trackers: trackers,
-        peers: [], nodes: view.nodes, summary: view.summary, configuration: local.file, pid: 1, drain: drain)
-      return status.waitReasons(maxAge: maxAge, plainNodes: plainNodes).map(\.reason)
+        peers: [], nodes: view.nodes, summary: view.summary, configuration: local.file, pid: 1, drain: drain,
+        freshness: reportsFreshness ? freshness : nil)
     }
 
     mutating func follow(_ holder: String, successor: String) {
@@ -49,6 +72,10 @@ struct WaitReasonTests {
       reports = [:]
       for index in local.peers.indices { local.peers[index].contact = contact }
       self.plainNodes = plainNodes
+    }
+
+    mutating func loseRoute(on node: String, _ gap: RouteGap) {
+      reports[node]?.report.roles[0].routeGaps = [.ipv4: gap]
     }
 
     mutating func verify(_ result: Reachability.Result) {
@@ -100,7 +127,67 @@ struct WaitReasonTests {
     Row("verify has no result", [.unverified]) { $0.verify(.unknown) },
     Row("verify fails", [.notServed(.unreachable)]) { $0.verify(.unreachable) },
     Row("verify succeeds", []) { $0.verify(.reachable) },
-    Row("a vipd of version 0.11", [.oldVersion]) { $0.outlook = nil },
+    Row("only the holder has verify yet", []) { $0.local.report.roles[0].reachability = Reachability() },
+    Row("no standby has ever had a route", []) {
+      $0.reports["swarm2"]?.report.roles[0].reachability = Reachability(detail: "it has no route")
+    },
+    Row("the observer has lost its route", [.unverified]) {
+      $0.reports["swarm2"]?.report.roles[0].reachability = Reachability(detail: "it has no route", hasSucceeded: true)
+    },
+    Row("a vipd of version 0.12", [.oldVersion]) { $0.reportsFreshness = false },
+    Row("the successor has lost its route", [.lostRoute(on: "swarm2")]) { $0.loseRoute(on: "swarm2", .lasting) },
+    Row("it has just lost it", [.lostRoute(on: "swarm2")]) { $0.loseRoute(on: "swarm2", .brief) },
+    Row("a third node has lost it", []) { $0.loseRoute(on: "swarm3", .lasting) },
+    Row("the holder has lost it", [.lostRoute(on: "swarm1")]) {
+      $0.local.report.roles[0].routeGaps = [.ipv4: .lasting]
+    },
+    Row("both have lost it", []) {
+      $0.loseRoute(on: "swarm2", .lasting)
+      $0.local.report.roles[0].routeGaps = [.ipv4: .lasting]
+    },
+    Row("they have lost different ones", [.lostRoute(on: "swarm1")]) {
+      $0.loseRoute(on: "swarm2", .lasting)
+      $0.local.report.roles[0].routeGaps = [.ipv6: .lasting]
+    },
+    Row("the successor's demotion has expired", [.unprovenRepair(of: "swarm2")]) {
+      $0.reports["swarm2"]?.report.roles[0].isRepairUnproven = true
+    },
+    Row("a third node's demotion has expired", []) { $0.reports["swarm3"]?.report.roles[0].isRepairUnproven = true },
+    Row("the file on disk is invalid", [.restartObstacle("invalid")]) { $0.local.file.restartObstacle = "invalid" },
+    Row("the file was examined before the command", [.unexaminedFiles]) { $0.filesAge = .seconds(2) },
+    Row("`fall` tolerates the last run", [.ownFault("the last run of db has failed")]) {
+      $0.trackers = [TrackerStatus(name: "db", kind: "script", up: true, weight: nil, since: .zero, detail: "")]
+      $0.trackers[0].isFalling = true
+    },
+    Row("this third node's port is closed", [.ownFault("no other node can connect to its port")]) {
+      $0.follow("swarm2", successor: "swarm3")
+      $0.local.elections[0].failsOver = true
+      $0.reports["swarm3"]?.report.roles[0].reachability = Reachability(
+        result: .reachable, portSurvey: PortSurvey(openNodes: ["swarm2"], closedNodes: ["swarm1"]))
+    },
+    Row("this node has not rechecked", [.oldEvidence(of: "swarm1")]) { $0.responders = ["swarm2", "swarm3"] },
+    Row("the successor has not, however long that takes", [.oldEvidence(of: "swarm2")]) {
+      $0.responders = ["swarm1", "swarm3"]
+      $0.waited = .seconds(300)
+    },
+    Row("a third node has not", []) { $0.responders = ["swarm1", "swarm2"] },
+    Row("a third node with verify has not", [.oldEvidence(of: "swarm3")]) {
+      $0.responders = ["swarm1", "swarm2"]
+      $0.reports["swarm3"]?.report.roles[0].reachability = Reachability(result: .reachable, hasSucceeded: true)
+    },
+    Row("the successor runs 0.12", [.oldEvidence(of: "swarm2")]) {
+      $0.olderNodes = ["swarm2"]
+      $0.waited = .seconds(13)
+    },
+    Row("it has had time for its regular results", []) {
+      $0.olderNodes = ["swarm2"]
+      $0.waited = .seconds(14)
+    },
+    Row("the command cannot ask", [.oldEvidence(of: "swarm1"), .oldEvidence(of: "swarm2")]) { $0.requestDelay = nil },
+    Row("it has waited for the regular results", []) {
+      $0.requestDelay = nil
+      $0.waited = .seconds(14)
+    },
     Row("a single node with verify", []) {
       $0.reports = [:]
       $0.local.peers = []
@@ -124,5 +211,19 @@ struct WaitReasonTests {
     var facts = Facts()
     row.change(&facts)
     #expect(facts.reasons == row.expected)
+  }
+
+  @Test(
+    "The results of 0.12 are new after two runs of each check and a survey, unless its file is edited",
+    arguments: [(2, 13, false, true), (1, 13, false, false), (2, 5, false, false), (2, 13, true, false)])
+  func regularResults(runs: Int, seconds: Int, isEdited: Bool, areNew: Bool) {
+    var facts = Facts()
+    facts.trackers = [TrackerStatus(name: "db", kind: "script", up: true, weight: nil, since: .zero, detail: "")]
+    let first = facts.status
+    facts.trackers[0].checks = runs
+    facts.local.uptime += .seconds(seconds)
+    var status = facts.status
+    if isEdited { status.health.problems = [Problem(.notReloaded, "edited")] }
+    #expect(status.hasRegularResults(since: first) == areNew)
   }
 }

@@ -312,6 +312,8 @@ private final class FakeSource: ControlSource {
 
   func readout() async -> Readout { (NodeStatus.failedOver.summarized, history.log, .fixed("c3d4")) }
 
+  func requestRecheck() {}
+
   func execute(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {
     ControlConfirmation(try await message(for: command))
   }

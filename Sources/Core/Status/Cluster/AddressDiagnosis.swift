@@ -33,8 +33,10 @@ struct AddressDiagnosis {
     if let failure = unhealthyHolder(holder) { return [failure, outage(ofUnhealthy: holder)].compactMap(\.self) }
     // Prefer reporting an orphaned address: a standby with a different configuration verifies different addresses, so
     // its failed verification would only be a symptom.
-    let unreachable = orphanedAddress(unknownTo: holder) ?? failedVerification(of: holder) ?? closedSurvivor(holder)
-    return [unreachable, unreadyStandby].compactMap(\.self) + closedStandbys.map(closedPort)
+    let lost: Problem? = orphanedAddress(unknownTo: holder, wasHeld: true)
+    let unreachable = lost ?? failedVerification(of: holder) ?? closedSurvivor(holder)
+    return [unreachable ?? orphanedAddress(unknownTo: holder, wasHeld: false), unreadyStandby].compactMap(\.self)
+      + closedStandbys.map(closedPort)
   }
 
   /// A wrong check fails on a working holder too, so only `verify` shows when that holder stops serving clients.
@@ -105,7 +107,7 @@ struct AddressDiagnosis {
   }
 
   private func advice(toResume standby: ReportedRole) -> String {
-    let command = "run `vipctl resume` on \(standby.node)"
+    let command = "run `vipctl resume\(standby.role.isClosed ? " --force" : "")` on \(standby.node)"
     return standby.known.report.isDrained
       ? "\(command), provided that its maintenance is over" : "\(command) to end its demotion"
   }
@@ -225,7 +227,7 @@ struct AddressDiagnosis {
     return Problem(
       .closedPort, severity: .critical, node: holder, virtualRouter: router, subject: port,
       "it holds the address, but no other node could connect to \(port) there at the last test",
-      advice: "check its service and its firewall; if clients get answers, run `vipctl resume` on \(holder)")
+      advice: "check its service and its firewall; if clients get answers, run `vipctl resume --force` on \(holder)")
   }
 
   /// Why an unhealthy holder still has the addresses.
@@ -236,15 +238,17 @@ struct AddressDiagnosis {
     return isOutranked ? "it has not handed over yet" : "its weight is too small to move it"
   }
 
-  /// Reports an address that a standby's configuration has, but no node holds. Clients may still be using that address,
-  /// or may already have started to.
-  private func orphanedAddress(unknownTo holder: String) -> Problem? {
+  /// Reports an address that a standby's configuration has, but no node holds. Clients have lost it if it was ever held.
+  /// Otherwise it is being rolled out.
+  private func orphanedAddress(unknownTo holder: String, wasHeld: Bool) -> Problem? {
     guard let held = cluster.member(holder, in: router)?.role.addresses, !held.isEmpty else { return nil }
     for member in members {
-      let orphans = Set(member.role.addresses).subtracting(held).filter { !cluster.isHeldInAnyRouter($0) }
-      guard let address = orphans.min() else { continue }
+      let lacking: Set<IPAddress> = Set(member.role.addresses).subtracting(held)
+      let orphans: Set<IPAddress> =
+        wasHeld ? lacking.subtracting(member.role.newAddresses) : lacking.intersection(member.role.newAddresses)
+      guard let address = orphans.filter({ !cluster.isHeldInAnyRouter($0) }).min() else { continue }
       return Problem(
-        .orphanedAddress, severity: .critical, virtualRouter: router, address: address.description,
+        .orphanedAddress, severity: wasHeld ? .critical : .warning, virtualRouter: router, address: address.description,
         "no host has \(address): it is in the file of \(member.node), but not in that of the holder \(holder)",
         advice: "give all nodes the same file, and `vipctl reload`")
     }
@@ -263,8 +267,9 @@ struct AddressDiagnosis {
 
   private var unreadyStandby: Problem? {
     guard case .notReady(let next, let reason?) = location.successor else { return nil }
-    // A fault is already among the node's problems, and a closed port joins them after a minute.
-    guard cluster.member(next, in: router)?.role.fault == nil else { return nil }
+    // A fault and a lost route are already among the node's problems, and a closed port joins them after a minute.
+    let role: NodeReport.Role? = cluster.member(next, in: router)?.role
+    guard role?.fault == nil, role?.routeGaps.values.contains(.lasting) != true else { return nil }
     guard !location.isSuccessorClosed else { return nil }
     var problem = location.problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
     problem.subject = next

@@ -41,12 +41,15 @@ struct AddressLocator {
     let since = members.first { $0.node == holders.first && $0.state == .active }?.since
     let holderRole = holders.first.flatMap { cluster.member($0, in: router)?.role }
     let successor = successorStatus(holders: holders)
+    var outlook: AddressSummary.Outlook? = election.outlook
+    outlook?.isOwnPortClosed = closedStandbys.contains { $0.node == cluster.local.name }
+    outlook?.nodeWithoutRoute = nodeWithoutRoute(successor: successor.node)
     return AddressSummary(
       virtualRouter: router, addresses: shownAddresses, holders: holders, since: since,
       successor: successor, state: .unknown, checks: holderRole?.checks,
       outsideView: outsideView(holders: holders, tenure: since), isPinned: holderRole?.isPinned ?? false,
       movesLastHour: 0, areHooksUnfinished: election.areHooksUnfinished,
-      isSuccessorClosed: closedStandbys.contains { $0.node == successor.node }, outlook: election.outlook)
+      isSuccessorClosed: closedStandbys.contains { $0.node == successor.node }, outlook: outlook)
   }
 
   /// The healthy standbys whose port has been closed for a minute.
@@ -86,6 +89,9 @@ struct AddressLocator {
   var risks: HandoverRisks {
     var risks: [String: HandoverRisks.Risk] = [:]
     for node in cluster.unsurveyedNodes(in: election) { risks[node] = .unsurveyedPort(election.verifiedPortInWords) }
+    for member in members {
+      if let gap = routeGap(of: member.node, beside: election.holders.first) { risks[member.node] = .lostRoute(gap) }
+    }
     for node in muteStandbys { risks[node] = .noIPContact("no IP packets from \(node) reach the holder") }
     // A node learns only a moment later than the others that its port has opened.
     let closed = cluster.closedNodes(in: election) + members.filter(\.role.isClosed).map(\.node)
@@ -96,6 +102,21 @@ struct AddressLocator {
     let good = members.filter { $0.isHealthyStandby && risks[$0.node] == nil }
     return HandoverRisks(
       standbys: risks, alternatives: good.map(\.node), closedPeers: cluster.closedPeers(in: election))
+  }
+
+  /// The gap in a node's default routes, unless the other node has had that gap for as long.
+  private func routeGap(of node: String, beside other: String?) -> RouteGap? {
+    let own: [IPFamily: RouteGap] = cluster.member(node, in: router)?.role.routeGaps ?? [:]
+    let theirs: [IPFamily: RouteGap] = other.flatMap { cluster.member($0, in: router)?.role.routeGaps } ?? [:]
+    return own.filter { family, gap in theirs[family].map { $0 < gap } ?? true }.values.max()
+  }
+
+  /// This node, the successor, or the holder, if a move would gain or lose a default route.
+  private func nodeWithoutRoute(successor: String?) -> String? {
+    guard let holder = election.holders.first else { return nil }
+    return [cluster.local.name, successor, holder].compactMap(\.self).first { node in
+      routeGap(of: node, beside: node == holder ? successor : holder) != nil
+    }
   }
 
   /// The standbys whose IP packets do not reach the holder, unless other connections show that only vipd's are dropped.
@@ -145,6 +166,7 @@ struct AddressLocator {
   /// Why the successor is not ready; nil if it is ready.
   private func obstacle(for next: ReportedRole, toReplacing holder: String, isSplitBrain: Bool) -> String? {
     if let problem = next.role.fault { return problem }
+    if routeGap(of: next.node, beside: holder) == .lasting { return "it has lost its default route" }
     if cutOffStandbys.contains(next.node) { return "no IP packets pass between it and \(holder)" }
     if muteStandbys.contains(next.node) { return "no IP packets from it reach \(holder)" }
     if closedStandbys.contains(where: { $0.node == next.node }) { return "\(election.verifiedPortInWords) is closed" }

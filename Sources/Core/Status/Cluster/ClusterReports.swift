@@ -38,7 +38,8 @@ final class ClusterReports: Sendable {
   /// - Parameter wallClock: the time since 1970.
   init(_ local: LocalState, peerReports: [String: ClusterView.KnownReport], wallClock: Duration) {
     var reports = peerReports
-    reports[local.name] = ClusterView.KnownReport(report: local.report, age: .zero, unchanged: local.unchanged)
+    reports[local.name] = ClusterView.KnownReport(
+      report: local.report, age: .zero, unchanged: local.unchanged, recheck: local.recheck)
     self.local = local
     self.reports = reports
     helloSenders = local.nodeNames.filter { name in

@@ -157,9 +157,15 @@ public struct AddressSummary: Sendable, Hashable {
     public var failback: String?
     /// Whether the successor has not been healthy for its failback delay yet, or its switch port may still block.
     public var isSuccessorOnProbation: Bool
+    /// Whether this node is a healthy standby to whose port no node can connect.
+    @OmittedIfFalse var isOwnPortClosed: Bool = false
+    /// This node, the successor, or the holder, if it has lost a default route that its counterpart has not.
+    var nodeWithoutRoute: String?
 
     enum CodingKeys: String, CodingKey {
       case peers
+      case isOwnPortClosed = "own_port_closed"
+      case nodeWithoutRoute = "node_without_route"
       case failback = "failback_to"
       case isSuccessorOnProbation = "next_on_probation"
     }
@@ -185,7 +191,6 @@ public struct AddressSummary: Sendable, Hashable {
   public var areHooksUnfinished: Bool = false
   /// Whether the successor's port is closed now. Only the headline needs this, so the JSON lacks it.
   var isSuccessorClosed = false
-  /// Nil in the status of version 0.11.
   public var outlook: Outlook?
 
   /// The successor's name; nil if no particular node is known to be next.

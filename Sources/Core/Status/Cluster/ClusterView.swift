@@ -18,6 +18,9 @@ public struct ClusterView: Sendable {
     var unchanged: Duration
     /// By how many seconds the node's clock is ahead of this host's; nil if the clocks agree.
     var clockError: Int?
+    /// Nil if the node's vipd is too old to respond.
+    var recheck: Rechecks.Message?
+    var lastAlert: LastAlert?
   }
 
   let cluster: ClusterReports

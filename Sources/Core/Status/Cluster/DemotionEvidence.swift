@@ -53,6 +53,7 @@ extension ClusterReports {
     else { return nil }
     var evidence = DemotionRule.Evidence(tenure: holder.since)
     evidence.isDemoted = holder.role.isDemoted
+    evidence.wasClosedStandby = holder.node == local.name && election.demotion?.kind == .closedStandby
     evidence.isAddressOwner = holder.role.effectivePriority == Priority.addressOwner.rawValue
     evidence.followsPrimary = election.followsPrimary
     evidence.hasFailedCheck = holder.role.checks == .failing
@@ -88,10 +89,10 @@ extension ClusterReports {
     evidence.isClosed = isLiveAndClosed(own.node, in: election.name)
     evidence.shouldServe = own.state == .backup && own.role.checks == .passing
     evidence.demotion = election.demotion?.kind
-    guard let held = demotionEvidence(in: election), let holder = election.holders.first, holder != own.node else {
-      return evidence
-    }
-    if held.isReached {
+    guard let held = demotionEvidence(in: election), let holder = election.holders.first else { return evidence }
+    if holder == own.node {
+      if held.isReached { evidence.holder = .onlyVirtual }
+    } else if held.isReached {
       if portState(of: holder, in: election.name) == .open { evidence.holder = .open }
       if isLiveAndClosed(holder, in: election.name) { evidence.holder = .onlyVirtual }
     } else if held.openNodes.contains(holder), DemotionRule.verdict(on: held) == .withheld(.noOpenStandby) {

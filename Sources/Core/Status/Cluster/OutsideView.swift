@@ -57,10 +57,20 @@ public struct OutsideView: Codable, Sendable, Hashable {
     return failing.isEmpty ? addresses : failing
   }
 
+  /// Whether no node can make an attempt, and none has ever succeeded.
+  var wasNeverPossible: Bool {
+    let noNodeCanTry = state == nil && !nodes.isEmpty && nodes.values.allSatisfy { $0.detail != nil }
+    return noNodeCanTry && !hasSucceeded
+  }
+
+  /// Whether the evidence is that on which `failover: true` acts. A standby adds an outage survey only with that key, and
+  /// only if it cannot even connect.
+  public var showsClosedHolder: Bool {
+    state == .unreachable && nodes.values.filter(\.isFailure).allSatisfy { $0.outageSurvey != nil }
+  }
+
   /// Returns a problem if attempts fail, or if no node has ever been able to make one.
   func problem(of location: AddressSummary, on holder: String) -> Problem? {
-    let noNodeCanTry = state == nil && !nodes.isEmpty && nodes.values.allSatisfy { $0.detail != nil }
-    let wasNeverPossible = noNodeCanTry && !hasSucceeded
     guard state?.isFailure == true || wasNeverPossible else { return nil }
     var location = location
     location.addresses = affectedAddresses(among: location.addresses)

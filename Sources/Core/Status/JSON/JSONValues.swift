@@ -69,6 +69,10 @@ public struct OmittedIfFalse: Codable, Sendable, Hashable {
 }
 
 extension KeyedDecodingContainer {
+  func decode<Value>(_ type: ExplicitNull<Value>.Type, forKey key: Key) throws -> ExplicitNull<Value> {
+    ExplicitNull(wrappedValue: try decodeIfPresent(Value.self, forKey: key))
+  }
+
   func decode(_ type: OmittedIfFalse.Type, forKey key: Key) throws -> OmittedIfFalse {
     OmittedIfFalse(wrappedValue: try decodeIfPresent(Bool.self, forKey: key) ?? false)
   }

@@ -62,7 +62,23 @@ extension StatusSnapshot {
       addressConflicts: addressConflicts,
       unknownSenders: unknownSenders,
       drain: drain,
-      clock: statistics.clock)
+      clock: statistics.clock,
+      freshness: view.freshness(maxRegularAge: maxRegularAge(in: configuration), filesExaminedAt: filesExaminedAt))
+  }
+
+  /// How long any node of this one's virtual routers may need to notice a fault without a recheck, and to report it.
+  private func maxRegularAge(in configuration: ClusterConfiguration) -> Duration {
+    let names: Set<String> = Set(routers.map(\.configuration.name))
+    let entries = configuration.virtualRouters.filter { names.contains($0.name.rawValue) }
+    let tracked: Set<TrackerName> = Set(entries.flatMap(\.trackers).map(\.tracker))
+    var times: [Duration] = configuration.trackers.filter { tracked.contains($0.name) }.map { tracker in
+      max(tracker.interval, tracker.timeout) * tracker.fall + tracker.timeout * 2
+    }
+    for log in verifyLogs.values {
+      let isSurveyed: Bool = !log.verification.candidates.isEmpty
+      times.append(isSurveyed ? PortSurvey.interval + PortSurvey.maxDelay : OutsideView.settlingTime)
+    }
+    return times.max() ?? .zero
   }
 
   // MARK: The node

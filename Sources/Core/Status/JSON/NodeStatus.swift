@@ -45,13 +45,15 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   /// Senders in this node's multicast groups that are not in the cluster file.
   public var unknownSenders: [UnknownSenderStatus] = []
   /// Set while this node is drained.
-  public var drain: DrainStatus?
+  @ExplicitNull public var drain: DrainStatus?
   /// How often and by how much the host's clock was stepped.
   public var clock: ClockStatus = .none
+  /// Nil in the status of version 0.12.
+  public var freshness: Freshness?
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
-    case clock, hooks, signing, fingerprint, connections, silences
+    case clock, hooks, signing, fingerprint, connections, silences, freshness
     case uptime = "uptime_seconds"
     case virtualRouters = "virtual_routers"
     case timerDelay = "timer_delay"
@@ -70,10 +72,13 @@ public struct ConfigurationStatus: Codable, Sendable, Hashable {
   @Seconds public var loaded: Duration
   /// Why the last reload was rejected; nil if it was successful.
   public var rejected: String?
+  /// Why a restart with the files on disk would fail, or apply what a reload refuses; nil if nothing is known against it.
+  public var restartObstacle: String?
 
   enum CodingKeys: String, CodingKey {
     case file, digest
     case rejected
+    case restartObstacle = "restart_obstacle"
     case loaded = "loaded_seconds"
   }
 }

@@ -1,5 +1,7 @@
 // The status of a node's trackers, its peers, and unknown senders.
 
+import NetworkTypes
+
 /// The state of one health check on this node.
 public struct TrackerStatus: Codable, Sendable, Hashable {
   public var name: String
@@ -33,12 +35,17 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
   public var checks: Int?
   /// Number of checks that timed out.
   public var timeouts: Int?
+  /// Whether the tracker is still up, although its last check has failed.
+  @OmittedIfFalse public var isFalling: Bool = false
+  /// When the last check began; nil while the tracker is pending. Not in the JSON.
+  public var lastBegin: Instant?
 
   enum CodingKeys: String, CodingKey {
     case name, kind, up, primary, elsewhere, weight, detail, advice, pending, output, streak, checks, timeouts
     case since = "since_seconds"
     case lacksQuorum = "lacks_quorum"
     case duration = "duration_seconds"
+    case isFalling = "falling"
   }
 }
 

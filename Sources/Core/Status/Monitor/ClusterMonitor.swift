@@ -23,6 +23,8 @@ public struct ClusterMonitor: Sendable {
     case surveyOutages(Set<VRID>)
     /// Begin the port surveys again, because other nodes are alive now. These are tried once a second while they are closed.
     case surveyPorts(liveNodes: [String])
+    /// Run all health checks and port surveys now.
+    case recheck
     /// Answered by ``AlertRules/finishDelivery(to:failure:retryAfter:at:)``.
     case alert(AlertMessage, to: AlertRules.Receiver)
     case log(Message)
@@ -40,6 +42,7 @@ public struct ClusterMonitor: Sendable {
   private var standbys: StandbyWatch = StandbyWatch()
   private var liveNodes: [String] = []
   private var changeLog: ChangeLog = ChangeLog()
+  private var rechecks: Rechecks = Rechecks()
 
   public init() {}
 
@@ -50,7 +53,10 @@ public struct ClusterMonitor: Sendable {
     update(with: snapshot.localState, history: history, at: snapshot.now, wallClock: snapshot.wallClock)
   }
 
-  /// Records `vipctl resume` on a node that is not drained.
+  /// Asks all nodes for new evidence. An update must follow.
+  public mutating func requestRecheck(atUptime uptime: Duration) { rechecks.request(atUptime: uptime) }
+
+  /// Records `vipctl resume --force`.
   public mutating func overruleClosedPorts() { demotions.overruleClosedPorts() }
 
   /// The cluster and its history as the next update will find them. This changes nothing.
@@ -66,23 +72,32 @@ public struct ClusterMonitor: Sendable {
   {
     var history = history
     var directives = reports.read(from: local, into: &history, at: now, wallClock: wallClock)
+    var requests: [String: Duration] = reports.recheckRequests
+    requests[local.name] = rechecks.message.request
+    if rechecks.update(requests: requests, evidenceBegin: local.evidenceBegin, at: now) { directives.append(.recheck) }
     let view = view(from: local, history: history, at: now, wallClock: wallClock)
     var entries = historyWriter.newEntries(in: view, at: now, wallClock: wallClock)
     entries += standbys.newEntries(
       for: view.summary.addresses, on: local.name, history: history.standbyChanges, at: now, wallClock: wallClock)
     for entry in entries where history.add(entry) { directives.append(.record(entry)) }
-    directives.append(.report(ReportMessage(local.report, history: history, wallClock: wallClock).encoded))
+    let dueAlerts: [Directive] = alerts.dueAlerts(in: view, at: now)
+    var message = ReportMessage(local.report, history: history, wallClock: wallClock)
+    message.recheck = rechecks.message
+    message.lastAlert = alerts.lastAlert
+    directives.append(.report(message.encoded))
     directives += changeLog.changes(in: view, at: now, wallClock: wallClock)
     directives += demotions.evaluate(view.policyEvidence, at: now).compactMap { directive(for: $0, in: view) }
     let live = local.peers.map(\.name).filter(view.cluster.sendsHellos)
     if exchange(&liveNodes, with: live) != live { directives.append(.surveyPorts(liveNodes: live)) }
-    directives += alerts.dueAlerts(in: view, at: now)
-    interval = interval(after: view.summary)
+    directives += dueAlerts
+    interval = min(interval(after: view.summary), rechecks.updateInterval(at: now) ?? Self.quietInterval)
     return directives
   }
 
   func view(from local: LocalState, history: HistoryLog, at now: Instant, wallClock: Duration) -> ClusterView {
-    ClusterView(
+    var local: LocalState = local
+    local.recheck = rechecks.message
+    return ClusterView(
       local, reports: reports.known(to: local, at: now), history: history.moves,
       earlierTenures: history.earlierTenures(localNode: local.name), closedPorts: demotions.closedPorts.confirmed,
       wallClock: wallClock)
@@ -95,10 +110,7 @@ public struct ClusterMonitor: Sendable {
     switch action {
     case .surveyOutages(let vrids): return .surveyOutages(vrids)
     case .demoteHolder(let vrid): return demotion(in: vrid, view.demotionOfHolder)
-    case .demoteStandby(let vrid):
-      return demotion(in: vrid) {
-        Demotion(.closedStandby, cause: "no other node can connect to \($0.verifiedPortInWords) there")
-      }
+    case .demoteStandby(let vrid): return demotion(in: vrid) { .closedStandby(port: $0.verifiedPortInWords) }
     case .restore(let vrid): return .demotion(nil, in: vrid)
     case .expire(let vrid): return demotion(in: vrid) { $0.demotion?.afterExpiry }
     }

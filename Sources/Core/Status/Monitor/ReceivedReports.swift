@@ -1,4 +1,5 @@
 import NetworkTypes
+import ProblemTypes
 import TextOutput
 
 /// The last report of each other node, decoded and checked.
@@ -17,7 +18,12 @@ struct ReceivedReports: Sendable {
     var report: NodeReport
     /// When the node's roles or its cluster file last changed.
     var lastChange: Instant
+    var recheck: Rechecks.Message?
+    var lastAlert: LastAlert?
   }
+
+  /// The latest request of each node that has made one.
+  var recheckRequests: [String: Duration] { entries.compactMapValues(\.recheck?.request) }
 
   /// Reads the reports that have changed, and adds their moves and transitions to the history.
   mutating func read(from local: LocalState, into history: inout HistoryLog, at now: Instant, wallClock: Duration)
@@ -30,7 +36,8 @@ struct ReceivedReports: Sendable {
       guard let sent = peer.report else { continue }
       let old = entries[peer.name]
       if let old, old.digest == sent.digest, old.fileDigest == local.report.digest { continue }
-      guard let whole = ReportMessage(decoding: sent.encoded) else { continue }
+      guard var whole = ReportMessage(decoding: sent.encoded) else { continue }
+      whole.report.renameVirtualRouters(asIn: local.report)
       let message = whole.checked(
         nodes: nodes, virtualRouters: Set(local.report.roles.map(\.name)), wallClock: wallClock)
 
@@ -43,7 +50,9 @@ struct ReceivedReports: Sendable {
       }
       for entry in message.moves + message.standbyChanges where history.add(entry) { directives.append(.record(entry)) }
 
-      var entry = Entry(digest: sent.digest, fileDigest: local.report.digest, report: message.report, lastChange: now)
+      var entry = Entry(
+        digest: sent.digest, fileDigest: local.report.digest, report: message.report, lastChange: now,
+        recheck: whole.recheck, lastAlert: whole.lastAlert)
       if let old, old.report.hasSameState(as: message.report) { entry.lastChange = old.lastChange }
       entries[peer.name] = entry
     }
@@ -57,7 +66,8 @@ struct ReceivedReports: Sendable {
       guard let entry = entries[peer.name], let sent = peer.report else { continue }
       reports[peer.name] = ClusterView.KnownReport(
         report: entry.report, age: sent.age, unchanged: now - entry.lastChange,
-        clockError: abs(sent.clockOffset) > Self.clockTolerance ? sent.clockOffset : nil)
+        clockError: abs(sent.clockOffset) > Self.clockTolerance ? sent.clockOffset : nil, recheck: entry.recheck,
+        lastAlert: entry.lastAlert)
     }
     return reports
   }
@@ -66,5 +76,21 @@ struct ReceivedReports: Sendable {
     ControlEvent(
       time: wallClock.timestamp(), kind: .peer, message: "\(node): \(transition.message)",
       virtualRouter: transition.virtualRouter, node: node)
+  }
+}
+
+extension NodeReport {
+  /// While a new name is rolled out, two reports call one virtual router differently. Its addresses identify it.
+  fileprivate mutating func renameVirtualRouters(asIn own: NodeReport) {
+    let ownNames: Set<String> = Set(own.roles.map(\.name))
+    let theirNames: Set<String> = Set(roles.map(\.name))
+    let unreported: [Role] = own.roles.filter { !theirNames.contains($0.name) && !$0.addresses.isEmpty }
+    for (index, role) in roles.enumerated() where !ownNames.contains(role.name) {
+      guard let name = unreported.first(where: { Set($0.addresses) == Set(role.addresses) })?.name else { continue }
+      roles[index].name = name
+      for (index, problem) in health.problems.enumerated() where problem.virtualRouter == role.name {
+        health.problems[index].virtualRouter = name
+      }
+    }
   }
 }

@@ -17,7 +17,14 @@ extension StatusSnapshot {
     let shownNodes = nodeNames.contains(name) ? nodeNames.filter(related.contains) : [name]
     return LocalState(
       name: name, report: report, uptime: uptime, file: file, nodeNames: shownNodes,
-      elections: routers.map(election(of:)), peers: peers, lacksKey: node.members.keys == nil && !peers.isEmpty)
+      elections: routers.map(election(of:)), peers: peers, lacksKey: node.members.keys == nil && !peers.isEmpty,
+      evidenceBegin: evidenceBegin)
+  }
+
+  private var evidenceBegin: Instant? {
+    let ofTrackers: [Instant?] = trackers.filter { $0.up || $0.pending }.map { $0.isFalling ? nil : $0.lastBegin }
+    let begins: [Instant?] = ofTrackers + verifyLogs.values.map { $0.evidenceBegin(at: now) }
+    return begins.contains(nil) ? nil : begins.compactMap(\.self).min() ?? now
   }
 
   // MARK: Elections
@@ -110,7 +117,8 @@ extension StatusSnapshot {
       name: name, address: addresses[0], contact: contact, hasKeyMismatch: hasKeyMismatch,
       lastAdvertisement: lastHeard.map { now - $0 }, report: member.flatMap(encodedReport(of:)),
       isReportAwaited: member?.isStatusAwaited(at: now) == true,
-      isInCrashLoop: member?.restarts.isCrashLoop(at: now) == true)
+      isInCrashLoop: member?.restarts.isCrashLoop(at: now) == true,
+      restartsRepeatedly: member?.restarts.areRepeated(at: now) == true)
   }
 
   private func contact(with member: Member) -> PeerState.Contact {

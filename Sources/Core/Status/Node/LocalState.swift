@@ -17,6 +17,10 @@ public struct LocalState: Sendable {
   var peers: [PeerState]
   /// Whether this node is a plain VRRP router. It then knows the other nodes only by the holder's advertisements.
   var lacksKey: Bool = false
+  /// When the oldest of this node's good results began: of its health checks, `verify`, and the port surveys. Nil while
+  /// a result is missing, or still counts as good although its last run has failed.
+  var evidenceBegin: Instant?
+  var recheck: Rechecks.Message = Rechecks.Message()
 
   /// For how long this node's roles and cluster file have been the same.
   var unchanged: Duration { elections.map(\.since).reduce(file.loaded, min) }
@@ -92,6 +96,7 @@ struct PeerState: Sendable {
   /// Whether ``report`` is missing, but not overdue yet.
   var isReportAwaited = false
   var isInCrashLoop = false
+  var restartsRepeatedly: Bool = false
 
   /// A member's report, as the channel between nodes has received it.
   struct EncodedReport: Sendable, Hashable {

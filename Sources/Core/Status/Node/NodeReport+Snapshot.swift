@@ -28,7 +28,7 @@ extension StatusSnapshot {
     faults += routers.compactMap(demotionProblem(in:))
     var warnings = file.rejected == nil ? [] : [Problem.rejectedReload]
     warnings += hooks.compactMap(\.scriptProblem) + diagnosis.foreignProblems + self.warnings
-    warnings += diagnosis.placementWarnings + routers.compactMap(withheldFailbackProblem(in:))
+    warnings += diagnosis.placementWarnings + routers.compactMap(withheldFailbackProblem(in:)) + lostRouteProblems
     let checksPass = trackers.allSatisfy { $0.up || $0.showsReplica }
     return NodeHealth(isHealthy: faults.isEmpty && checksPass, problems: faults + warnings)
   }
@@ -61,8 +61,8 @@ extension StatusSnapshot {
       return Problem(
         .closedPort, virtualRouter: router.configuration.name, subject: port,
         "demoted, because \(demotion.cause)",
-        advice:
-          "check its service and its firewall; if it serves only the virtual address, run `vipctl resume` on \(name)")
+        advice: "check its service and its firewall; if it serves only the virtual address, "
+          + "run `vipctl resume --force` on \(name)")
     }
     return Problem(
       .demoted, virtualRouter: router.configuration.name, "demoted, because \(demotion.cause)",
@@ -78,6 +78,16 @@ extension StatusSnapshot {
       advice: "check its firewall and its switch port; after the repair, run `vipctl resume` on \(name)")
   }
 
+  private var lostRouteProblems: [Problem] {
+    IPFamily.allCases.filter { family in routers.contains { $0.routeGaps[family] == .lasting } }.map { family in
+      Problem(
+        .lostRoute,
+        "it has lost its \(family == .ipv4 ? "IPv4" : "IPv6") default route, so it cannot answer clients behind a router",
+        advice: "restore the route, or run `vipctl drain` on \(name); "
+          + "if the route is gone on purpose, run `vipctl resume --force` there")
+    }
+  }
+
   // MARK: Its roles
 
   private func role(in router: RouterController) -> NodeReport.Role {
@@ -86,6 +96,7 @@ extension StatusSnapshot {
     let began = wallClock - (now - router.roleHistory.since)
     let followed = router.advertisingHolder(at: now).flatMap { router.node(at: $0.address) }
     let fault = fault(in: router)
+    let addresses: [IPAddress] = configuration.addresses.map(\.ip).filter { !$0.isLinkLocal }
     let reachability = verifyLogs[configuration.name]?.reachability(at: now)
     return NodeReport.Role(
       name: configuration.name,
@@ -98,8 +109,11 @@ extension StatusSnapshot {
       isPinned: participation.isPinned,
       isDemoted: participation.demotion != nil,
       isClosed: participation.demotion?.kind == .closedStandby,
+      isRepairUnproven: participation.isRepairUnproven,
       muteStandbys: router.muteStandbys(among: node.members, at: now),
-      addresses: configuration.addresses.map(\.ip).filter { !$0.isLinkLocal },
+      routeGaps: router.routeGaps,
+      addresses: addresses,
+      newAddresses: router.isActive ? [] : addresses.filter { !node.newAddresses.held.contains($0) },
       isInstalled: configuration.addresses.allSatisfy { diagnosis.condition(of: $0, router).isInstalled },
       checks: checks(of: router),
       reachability: router.lacksOwnNetwork ? reachability?.withoutFailure : reachability)

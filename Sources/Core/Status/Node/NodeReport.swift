@@ -3,6 +3,7 @@
 //
 // `NodeReport+Snapshot.swift` builds this node's report. The folder Wire converts it for other nodes.
 
+import Failover
 import NetworkTypes
 import ProblemTypes
 import RouterTypes
@@ -45,12 +46,18 @@ public struct NodeReport: Codable, Sendable, Hashable {
     /// Whether `vipctl move` keeps the addresses on the node.
     public var isPinned: Bool = false
     @OmittedIfFalse public var isDemoted: Bool = false
-    /// Whether that demotion began while the node was a standby, and ends as soon as its port is open. Not in the JSON.
-    var isClosed: Bool = false
+    /// Whether that demotion began while the node was a standby, and ends as soon as its port is open.
+    @OmittedIfFalse public var isClosed: Bool = false
+    /// Whether a demotion has expired without a sign of a repair.
+    @OmittedIfFalse var isRepairUnproven: Bool = false
     /// On a holder, the standbys of which only Ethernet frames arrive. Not in the JSON.
     var muteStandbys: [String] = []
+    /// The default routes that the node has had for these addresses, and lacks now. Not in the JSON.
+    var routeGaps: [IPFamily: RouteGap] = [:]
     /// The virtual addresses in the node's configuration, without link-local ones.
     public var addresses: [IPAddress]
+    /// Those of them that the node has never seen on a holder. Not in the JSON.
+    var newAddresses: [IPAddress] = []
     /// Whether the node's kernel has confirmed all of the addresses.
     public var isInstalled: Bool
     public var checks: CheckSummary
@@ -64,6 +71,8 @@ public struct NodeReport: Codable, Sendable, Hashable {
       case fault = "problem"
       case isPinned = "chosen"
       case isDemoted = "demoted"
+      case isClosed = "closed"
+      case isRepairUnproven = "repair_unproven"
       case isInstalled = "installed"
     }
 

@@ -25,6 +25,8 @@ public struct StatusSnapshot: Sendable {
   public var hooks: [HookStatus] = []
   /// The results of `verify`, by the virtual router's name.
   public var verifyLogs: [String: VerifyLog] = [:]
+  /// The uptime at which vipd has last compared its files on disk with those in effect.
+  public var filesExaminedAt: Duration = .zero
 
   public init(
     of node: Node, among nodeNames: [String], version: String, uptime: Duration, file: ConfigurationStatus,

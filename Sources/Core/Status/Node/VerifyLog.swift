@@ -9,6 +9,12 @@ public struct VerifyLog: Sendable {
   /// The survey that this node makes as the holder, while a standby cannot connect.
   public var outageSurvey: (result: OutageSurvey, time: Instant)?
   public var portSurvey: (result: PortSurvey, time: Instant)?
+  /// When the last attempt began; nil if it has failed, and the addresses still count as reachable.
+  public var attemptBegin: Instant?
+  /// When the last survey of all nodes began.
+  public var portSurveyBegin: Instant?
+  /// Whether the helper has failed since its last attempt, so that no new result can be expected.
+  public var hasLostHelper: Bool = false
 
   /// - Parameter previous: the log before a reload. Its attempts still count if only the nodes or `failover` have changed.
   public init(_ verification: ClusterConfiguration.Verification, wasReachedBeforeStart: Bool, previous: VerifyLog?) {
@@ -22,6 +28,13 @@ public struct VerifyLog: Sendable {
   public mutating func recordLiveNodes(_ nodes: [String]) {
     guard let last = portSurvey?.result else { return }
     portSurvey?.result = last.updated(liveNodes: nodes.filter((last.liveClosedNodes ?? []).contains))
+  }
+
+  /// See ``LocalState/evidenceBegin``.
+  func evidenceBegin(at now: Instant) -> Instant? {
+    if hasLostHelper { return reachability(at: now).portSurvey == nil ? now : nil }
+    guard let attemptBegin, !verification.candidates.isEmpty else { return attemptBegin }
+    return portSurveyBegin.map { min($0, attemptBegin) }
   }
 
   /// The results that are still valid.

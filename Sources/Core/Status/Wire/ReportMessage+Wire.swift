@@ -1,6 +1,7 @@
 // Converts a node's report to and from the `Status` message of peers.proto. Decoding skips what this version does not
 // understand.
 
+import Failover
 import NetworkTypes
 import Peers
 import ProblemTypes
@@ -22,6 +23,8 @@ extension ReportMessage {
     moves = wire.moves.map(HistoryEntry.init)
     standbyChanges = wire.standbyChanges.map(HistoryEntry.init)
     transitions = wire.transitions.map(ControlEvent.init)
+    recheck = wire.hasRecheck ? Rechecks.Message(wire.recheck) : nil
+    if wire.hasAlertDigest { lastAlert = LastAlert(digest: wire.alertDigest, deliveries: wire.alertDeliveries) }
   }
 
   /// The bytes to send. If the report is too long, its oldest standby changes are dropped first, then its last problems,
@@ -59,6 +62,31 @@ extension ReportMessage {
     wire.moves = moves.map(\.wire)
     wire.standbyChanges = standbyChanges.map(\.wire)
     wire.transitions = transitions.map(\.wire)
+    if let recheck { wire.recheck = recheck.wire }
+    if let lastAlert {
+      wire.alertDigest = lastAlert.digest
+      wire.alertDeliveries = lastAlert.deliveries
+    }
+    return wire
+  }
+}
+
+extension Rechecks.Message {
+  fileprivate init(_ wire: WireStatus.Recheck) {
+    self.init(request: wire.request == 0 ? nil : .milliseconds(wire.request))
+    for response in wire.responses { responses[response.node] = .milliseconds(response.request) }
+  }
+
+  fileprivate var wire: WireStatus.Recheck {
+    func milliseconds(_ time: Duration) -> UInt64 { UInt64(clamping: time.attoseconds / 1_000_000_000_000_000) }
+    var wire = WireStatus.Recheck()
+    wire.request = milliseconds(request ?? .zero)
+    wire.responses = responses.sorted { $0.key < $1.key }.map { node, request in
+      var response = WireStatus.Recheck.Response()
+      response.node = node
+      response.request = milliseconds(request)
+      return response
+    }
     return wire
   }
 }
@@ -86,11 +114,13 @@ extension NodeReport.Role {
     isDemoted = wire.isDemoted
     isClosed = wire.isClosed
     muteStandbys = wire.muteStandbys
-    guard !wire.hasIsDemoted else { return }
-    // Version 0.11 states these two facts only among its problems.
+    let indexes: Set<UInt32> = Set(wire.newAddresses)
+    newAddresses = addresses.indices.filter { indexes.contains(UInt32($0)) }.map { addresses[$0] }
+    routeGaps[.ipv4] = RouteGap(wire.ipv4RouteGap)
+    routeGaps[.ipv6] = RouteGap(wire.ipv6RouteGap)
     let kinds = problems.filter { $0.virtualRouter == wire.virtualRouter }.map(\.kind)
-    isDemoted = kinds.contains(.demoted)
-    if kinds.contains(.blocked) || kinds.contains(.firewall) { reachability = reachability?.withoutFailure }
+    // Version 0.12 states this only among its problems.
+    isRepairUnproven = wire.isRepairUnproven || kinds.contains(.withheldFailback)
   }
 
   fileprivate var wire: WireStatus.Role {
@@ -104,7 +134,12 @@ extension NodeReport.Role {
     wire.isPinned = isPinned
     wire.isDemoted = isDemoted
     wire.isClosed = isClosed
+    wire.isRepairUnproven = isRepairUnproven
     wire.muteStandbys = muteStandbys
+    let new: Set<IPAddress> = Set(newAddresses)
+    wire.newAddresses = addresses.indices.filter { new.contains(addresses[$0]) }.map(UInt32.init)
+    wire.ipv4RouteGap = routeGaps[.ipv4]?.wire ?? .closed
+    wire.ipv6RouteGap = routeGaps[.ipv6]?.wire ?? .closed
     wire.addresses = addresses.map(\.description)
     wire.isInstalled = isInstalled
     wire.checks = checks.rawValue
@@ -237,4 +272,13 @@ extension HistoryEntry {
     if case .splitBrain(let length, _) = kind { wire.splitBrainMilliseconds = length.wireMilliseconds }
     return wire
   }
+}
+
+extension RouteGap {
+  fileprivate init?(_ wire: WireStatus.RouteGap) {
+    guard wire != .closed else { return nil }
+    self = wire == .brief ? .brief : .lasting
+  }
+
+  fileprivate var wire: WireStatus.RouteGap { self == .brief ? .brief : .lasting }
 }

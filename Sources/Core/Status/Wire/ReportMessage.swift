@@ -11,6 +11,9 @@ public struct ReportMessage: Sendable, Hashable {
   public var moves: [HistoryEntry] = []
   /// Likewise, the latest losses and returns of a ready standby.
   public var standbyChanges: [HistoryEntry] = []
+  /// Nil from version 0.12.
+  var recheck: Rechecks.Message?
+  var lastAlert: LastAlert?
 }
 
 extension ReportMessage {

@@ -12,14 +12,14 @@ struct ControlClient: Sendable {
   private static let maxResponseBytes = 16 << 20
   private static let maxErrorBytes = 4096
   private static let maxAgeOfLastMove = Duration.seconds(3600)
-  /// The timeout for commands that wait for a handover, or check new trackers, whose own timeout can be an hour.
-  private static let longTimeout = Duration.seconds(3620)
   /// After this silence, the event stream counts as lost. vipd sends something at least every 15 seconds.
   private static let streamIdleTimeout = Duration.seconds(40)
   private static let reconnectBackoff = Duration.seconds(1)
 
   let endpoint: ServiceEndpoint
   let timeout: Duration
+  /// The timeout for commands that wait for a handover, or check new trackers, whose own timeout can be an hour.
+  var longTimeout: Duration = .seconds(3620)
 
   func status() async throws(ClientFailure) -> NodeStatus { try decode(try await send("GET", "/v1/status")) }
 
@@ -60,11 +60,18 @@ struct ControlClient: Sendable {
     try await withLongTimeout.command("move?to=\(node)" + addresses.map { "&only=\($0)" }.joined())
   }
 
-  func resume() async throws(ClientFailure) -> String { try await command("resume").message }
+  func resume(_ scope: ResumeScope) async throws(ClientFailure) -> String {
+    try await command("resume" + (scope == .usual ? "" : "?\(scope.rawValue)")).message
+  }
+
+  /// Asks all nodes to repeat their checks. Does nothing over TCP, which is read-only.
+  func requestRecheck() async throws(ClientFailure) {
+    if case .unix = endpoint { _ = try await command("recheck") }
+  }
 
   /// This client, with at least ``longTimeout``.
   private var withLongTimeout: ControlClient {
-    ControlClient(endpoint: endpoint, timeout: max(timeout, Self.longTimeout))
+    ControlClient(endpoint: endpoint, timeout: max(timeout, longTimeout))
   }
 
   /// Follows the events of vipd, and connects again when vipd restarts. Never returns.

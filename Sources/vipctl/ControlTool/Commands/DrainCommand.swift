@@ -1,4 +1,5 @@
 import ArgumentParser
+import ControlAPI
 import HostTools
 import Status
 import TextOutput
@@ -16,8 +17,8 @@ struct DrainCommand: AsyncParsableCommand {
       takes an address only if no node holds it, and does not replace an unhealthy holder. A drain survives a restart of vipd. \
       Without --for, it ends when the host boots.
 
-      The command refuses a successor that is unhealthy, or exchanges no IP packets with this node. It cannot see the health of keepalived, or of a node \
-      without the same key. With `verify`, it reports whether the new holder responds, and takes back a drain that has made an address unreachable. With `verify`'s `failover`, it also refuses a successor whose \
+      The command refuses while the cluster file on disk is invalid or was refused. It refuses a successor that is unhealthy, or exchanges no IP packets with this node. It cannot see the health of keepalived, or of a node \
+      without the same key. With `verify`, it reports whether the new holder responds. With `verify`'s `failover`, it takes the drain back if no standby can connect to the new holder, refuses a successor whose \
       port stays closed for 13 s, and does not drain the last healthy node whose port is open.
 
       With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \
@@ -36,7 +37,7 @@ struct DrainCommand: AsyncParsableCommand {
     help: ArgumentHelp("Resume automatically after this time, such as 90s, 30m or 2h.", valueName: "time"))
   var duration: TimeSpan?
 
-  @Flag(help: "Release the addresses even if no other node takes over, and never hold them.")
+  @Flag(help: "Release the addresses even if no other node takes over, and never hold them. Ignore the file on disk.")
   var force = false
 
   @Option(
@@ -62,7 +63,9 @@ struct DrainCommand: AsyncParsableCommand {
     let before = try await request.run(from: status).before
     let moved = before.summary.addresses.filter { $0.holders.contains(before.node) }
     if let fault = try await NewHolderCheck(client: daemon.client, moved: moved, acceptsAnyHolder: true).run() {
-      let remedy = "if clients cannot either, run `vipctl resume` on \(before.node) to end the drain"
+      let remedy =
+        "if clients cannot either, run `vipctl resume` on \(before.node) to end the drain, "
+        + "and then `vipctl move \(before.node)` unless the address has returned"
       guard !force, !fault.harmed.isEmpty else { throw failure("\(fault.cause) (\(remedy))") }
       let outcome = try await takeBack(fault.harmed, to: before.node)
       throw failure("\(before.node) was not drained: \(fault.cause); \(outcome)")
@@ -80,7 +83,7 @@ struct DrainCommand: AsyncParsableCommand {
   ///
   /// - Returns: What has happened, for the admin.
   private func takeBack(_ routers: [String], to node: String) async throws -> String {
-    _ = try await daemon.client.resume()
+    _ = try await daemon.client.resume(.onlyDrain)
     try await Task.sleep(for: Self.failbackTime)
     let addresses = try await daemon.client.status().summary.addresses
     let away = addresses.filter { routers.contains($0.virtualRouter) && !$0.holders.contains(node) }
@@ -92,16 +95,16 @@ struct DrainCommand: AsyncParsableCommand {
     }
   }
 
-  /// Throws if an earlier drain has left an address on a node that is demoted and still unreachable. Clients may depend on
-  /// this node then, so `until vipctl drain; do :; done; reboot` must not go on.
+  /// Throws if an earlier drain may have left an address on a node where it is unreachable. Clients may depend on this
+  /// node then, so `until vipctl drain; do :; done; reboot` must not go on.
   private func requireNoDependence(in status: NodeStatus) throws {
-    for address in status.summary.addresses where address.state == .unreachable && !address.isReady {
-      let holder = status.nodes.first { address.holders == [$0.node] }
-      guard let holder,
-        holder.report?.roles.contains(where: { $0.name == address.virtualRouter && $0.isDemoted }) == true
-      else { continue }
+    for address in status.summary.addresses where address.state == .unreachable {
+      guard let holder = status.nodes.first(where: { address.holders == [$0.node] }) else { continue }
+      let isDemoted: Bool = holder.report?.roles.first { $0.name == address.virtualRouter }?.isDemoted == true
+      let isRepeated: Bool = status.drain != nil && !status.summary.isOnlyUnverified(address)
+      guard isRepeated || isDemoted && !address.isReady else { continue }
       throw failure(
-        "\(status.node) is drained, but \(address.affectedTitle) is unreachable on \(holder.node), and no other node is ready "
+        "\(status.node) is drained, but \(address.affectedTitle) is unreachable on \(holder.node) "
           + "(if clients get no answer either, run `vipctl resume` on \(status.node))")
     }
   }

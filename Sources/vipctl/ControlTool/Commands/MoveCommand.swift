@@ -14,7 +14,7 @@ struct MoveCommand: AsyncParsableCommand {
       exchanges no IP packets with the holder, or, with `verify`'s `failover`, whose port stays closed for 13 s.
 
       With `verify`, this reports whether the new holder responds, and exits with 1 if it does not, unless `verify` has never succeeded. \
-      It also exits with 1 if an address has left the node again. Only what this run moves is tested, so repeating a failed move can exit with 0.
+      It also exits with 1 if an address has left the node again.
       """)
 
   @Argument(help: "The node's name in the cluster file.")
@@ -42,7 +42,9 @@ struct MoveCommand: AsyncParsableCommand {
       hints: { status in [status.resumeHint(for: node)].compactMap(\.self) })
     let (confirmation, before) = try await request.run(from: daemon.client.status())
     let chosen = confirmation.virtualRouters ?? []
-    let moved = before.summary.addresses.filter { chosen.contains($0.virtualRouter) && $0.holders != [node] }
+    var moved = before.summary.addresses.filter { chosen.contains($0.virtualRouter) }
+    // An address that is already there is tested too, or the repetition of a failed move would succeed.
+    for index in moved.indices where moved[index].holders == [node] { moved[index].holders = [] }
     if let failure = try await NewHolderCheck(client: daemon.client, moved: moved, acceptsAnyHolder: false).run() {
       throw CommandFailure(printable("\(failure.cause) (if clients cannot either, move it to another node)"))
     }

@@ -14,7 +14,8 @@ struct NewHolderCheck {
   /// Why the command has not worked.
   struct Failure {
     let cause: String
-    /// The virtual routers that showed no fault before the command, and that no node reaches now.
+    /// The virtual routers that showed no fault before the command, and to which no standby can connect now. Only
+    /// `failover: true` says that a service must accept connections so soon, and from all nodes.
     let harmed: [String]
   }
 
@@ -68,7 +69,8 @@ struct NewHolderCheck {
   }
 
   private func failure(of addresses: [AddressSummary]) -> Failure {
-    let harmed = addresses.filter { $0.state == .unreachable && before($0)?.state.isFailure == false }
+    let closed = addresses.filter { $0.state == .unreachable && $0.outsideView?.showsClosedHolder == true }
+    let harmed = closed.filter { before($0)?.state.isFailure == false }
     return Failure(cause: addresses.map(cause(of:)).joined(separator: "; "), harmed: harmed.map(\.virtualRouter))
   }
 

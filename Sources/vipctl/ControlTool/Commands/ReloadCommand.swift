@@ -11,9 +11,9 @@ struct ReloadCommand: AsyncParsableCommand {
     abstract: "Try this node's cluster file, and apply it.",
     discussion: """
       vipd first runs each new or changed health check. It refuses the file, and keeps its configuration, if the file \
-      has errors, if the cluster key is gone, if a new address belongs to another host, or if a check fails that is new \
+      has errors, if the cluster key is gone, if a new address belongs to another host or a standby, or if a check fails that is new \
       or has passed so far. A new check may fail on a drained node, and with `primary`, unless no node would hold the \
-      address. Warnings go to standard error.
+      address. An interrupted reload changes nothing. Warnings go to standard error.
       """)
 
   @Flag(
@@ -29,7 +29,7 @@ struct ReloadCommand: AsyncParsableCommand {
   @Flag(help: "Print the plan as JSON.")
   var json: Bool = false
 
-  /// For `vipctl apply`: try the staged file.
+  /// Try the staged file, as `vipctl apply` does.
   @Flag(help: .private)
   var staged: Bool = false
 
@@ -43,12 +43,7 @@ struct ReloadCommand: AsyncParsableCommand {
       try show(error)
       throw error
     }
-    if json {
-      guard let plan = confirmation.plan else {
-        throw CommandFailure("the command has succeeded, but the running vipd is too old to have a plan (restart it)")
-      }
-      return Terminal.write(try JSON.document(plan))
-    }
+    if json { return Terminal.write(try JSON.document(confirmation.plan)) }
     Terminal.write(printable(confirmation.message) + "\n")
     if !dryRun { report(confirmation.warnings ?? []) }
   }

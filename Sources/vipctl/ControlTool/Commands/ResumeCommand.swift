@@ -1,4 +1,5 @@
 import ArgumentParser
+import ControlAPI
 import HostTools
 import Status
 import TextOutput
@@ -8,14 +9,35 @@ struct ResumeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "resume", abstract: "End a drain, a demotion, or a move, and return this node to normal operation.")
 
+  private static let pollInterval: Duration = .milliseconds(100)
+  /// Enough to find a closed port, and to confirm the demotion.
+  private static let maxSurveyTime: Duration = .seconds(8)
+
+  @Flag(help: "Let this node take addresses although its port seems closed, or its default route is gone.")
+  var force: Bool = false
+
   @OptionGroup var daemon: DaemonCommandOptions
 
   func run() async throws {
-    Terminal.write(printable(try await daemon.client.resume()) + "\n")
+    if !force { try? await awaitPortSurvey() }
+    Terminal.write(printable(try await daemon.client.resume(force ? .forced : .usual)) + "\n")
     // The command has succeeded, so a failure to add a hint must not change its exit status.
     guard let status = try? await daemon.client.status() else { return }
     for node in status.summary.problems.compactMap(\.node).uniqued where node != status.node {
       if let hint = status.resumeHint(for: node) { Terminal.write(hint + "\n") }
+    }
+  }
+
+  /// With `failover: true`, lets the other nodes test this node's port now. The maintenance may just have closed it.
+  private func awaitPortSurvey() async throws {
+    var status: NodeStatus = try await daemon.client.status()
+    let begin: Duration = status.uptime
+    guard status.awaitsPortSurvey(since: begin) else { return }
+    try await daemon.client.requestRecheck()
+    let deadline: ContinuousClock.Instant = .now + Self.maxSurveyTime
+    while .now < deadline, status.awaitsPortSurvey(since: begin) {
+      try await Task.sleep(for: Self.pollInterval)
+      status = try await daemon.client.status()
     }
   }
 }
@@ -45,6 +67,10 @@ extension NodeStatus {
       return printable("\(node) is \(drain) (\(repair)\(command) when its maintenance is over)")
     }
     guard isDemoted else { return nil }
+    if report.roles.contains(where: \.isClosed) {
+      let overruling: String = "if it serves only the virtual address, run `vipctl resume --force` on \(node)"
+      return printable("\(node) is demoted (check its service and its firewall; \(overruling))")
+    }
     return printable("\(node) is demoted (check its service and its firewall; after the repair, \(command))")
   }
 }

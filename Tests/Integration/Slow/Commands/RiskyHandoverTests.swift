@@ -54,11 +54,47 @@ struct RiskyHandoverTests {
     }
   }
 
-  @Test("A drain that makes the address unreachable is taken back, also without `failover` and `preempt`")
-  func failedDrain() async throws {
-    let file = ClusterFile(more: ["verify: {tcp: 80}", "preempt: false"])
+  @Test("Without `failover`, a drain to a holder that seems unreachable fails, stays, and says how to return")
+  func unconfirmedDrain() async throws {
+    try await Cluster.withReachableAddress(.verifying, on: .lan(nodes: 2)) { cluster in
+      try cluster["n2"].filterInput("iifname eth0 tcp dport 80 drop")
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains("run `vipctl resume` on n1"), "\(drain)")
+      #expect(try cluster["n2"].holds(Cluster.address) && cluster.status("n1").drain != nil)
+      #expect(try cluster.vipctl("drain", on: "n1").status == .exited(1), "a retry must not let a reboot follow")
+      #expect(try cluster.vipctl("move", "n2", on: "n1").status == .exited(1), "the address is there, but unreachable")
+    }
+  }
+
+  @Test("A resume does not send the address to a port that was closed a moment ago")
+  func resumeAfterClosing() async throws {
+    let file = ClusterFile(trackers: ["app": "tcp: '127.0.0.1:80'"], more: Self.failingOver.routers[0].more)
     try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
-      try cluster["n2"].filterInput("tcp dport 80 drop")
+      try cluster.command("drain", on: "n1")
+      try cluster["n1"].filterInput("iifname eth0 tcp dport 80 drop")
+      #expect(try cluster.vipctl("resume", on: "n1").output.contains("it stays demoted"))
+      #expect(cluster["n2"].holds(Cluster.address))
+    }
+  }
+
+  @Test("Taking a drain back ends no demotion in another virtual router")
+  func otherDemotion() async throws {
+    var file = Self.failingOver
+    file.routers.append(.init(name: "two", vrid: 13, addresses: ["10.0.10.40/24"], more: file.routers[0].more))
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster["n1"].filterInput("ip daddr 10.0.10.40 tcp dport 80 drop")
+      try await cluster.holder(of: "two", is: "n2")
+      try cluster["n2"].filterInput("ip daddr 10.0.10.39 tcp dport 80 drop")
+      #expect(try cluster.vipctl("drain", on: "n1").output.contains("n1 was not drained"))
+      #expect(try cluster.status("n1").nodes[0].report?.roles.map(\.isDemoted) == [false, true])
+    }
+  }
+
+  @Test("With `failover`, a drain that makes the address unreachable is taken back, also without `preempt`")
+  func failedDrain() async throws {
+    let file = ClusterFile(more: ["verify: {tcp: 80, failover: true}", "preempt: false"])
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster["n2"].filterInput("ip daddr 10.0.10.39 tcp dport 80 drop")
       let drain = try cluster.vipctl("drain", on: "n1")
       #expect(drain.status == .exited(1) && drain.output.contains("n1 was not drained"), "\(drain)")
       #expect(try cluster["n1"].holds(Cluster.address) && cluster.status("n1").drain == nil)
@@ -92,14 +128,30 @@ struct RiskyHandoverTests {
     }
   }
 
-  @Test("`resume` on a closed standby says what it overrules")
+  @Test("Only `resume --force` overrules the survey of a closed standby, and says so")
   func overruledSurvey() async throws {
     let file = ClusterFile(trackers: ["proxy": "tcp: 80, timeout: 10s"], more: ["verify: {tcp: 80, failover: true}"])
     try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
       try cluster["n2"].filterInput("iifname eth0 tcp dport 80 drop")
       try await cluster.awaitStatus(on: "n1", saying: "n2: demoted, because no other node can connect to port 80")
-      let reply = try cluster.vipctl("resume", on: "n2").output
+      #expect(try cluster.vipctl("resume", on: "n2").output.contains("it stays demoted"))
+      let reply = try cluster.vipctl("resume", "--force", on: "n2").output
       #expect(reply.contains("no longer demoted; it may now get the address, although no other node can connect"))
+    }
+  }
+
+  @Test("A plain `resume` keeps a former holder back until its port is open")
+  func earlyResume() async throws {
+    try await Cluster.withReachableAddress(Self.failingOver, on: .lan(nodes: 2)) { cluster in
+      try cluster["n1"].filterInput("iifname eth0 tcp dport 80 drop")
+      try await cluster.holder(is: "n2")
+      try await cluster.wait(until: "n1 knows both ports") {
+        let surveys = try cluster.status("n1").nodes.map { $0.report?.roles[0].reachability?.portSurvey }
+        return surveys[0]?.openNodes == ["n2"] && surveys[1]?.closedNodes == ["n1"]
+      }
+      #expect(try cluster.vipctl("resume", on: "n1").output.contains("it stays demoted"))
+      try cluster["n1"].openInput()
+      try await cluster.holder(is: "n1")
     }
   }
 

@@ -214,7 +214,7 @@ struct DemotionTests {
       try await cluster.awaitStatus(on: "n2", saying: "WARNING: port 80 is closed on n1", "n3, ready")
       try await Task.sleep(for: patience * 2)
       #expect(try cluster.moves(on: "n2").last?.to == "n2" && cluster.router(on: "n1").transitions == 1)
-      try cluster.command("resume", on: "n1")
+      try cluster.command("resume", "--force", on: "n1")
       try await cluster.wait(until: "n1 was demoted as the holder") {
         try cluster.moves(on: "n2").contains { $0.cause.hasPrefix("n1 was demoted") }
       }

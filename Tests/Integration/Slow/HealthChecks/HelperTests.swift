@@ -174,6 +174,24 @@ struct HelperTests {
     }
   }
 
+  @Test("If the helpers of all nodes hang, the address stays")
+  func sharedHang() async throws {
+    let file = ClusterFile(trackers: ["service": "script: [/bin/true], timeout: 3s, fall: 1"])
+    try await Cluster.with(file, on: .lan(nodes: 2), services: false) { cluster in
+      try await cluster.allNodesAreHealthy()
+      try await cluster.holder(is: "n1")
+      let transitions = try cluster.router(on: "n2").transitions
+      for node in ["n1", "n2"] {
+        try cluster[node].perform("pkill -STOP -x 'vipd-(launcher|checks)'")
+        try await Task.sleep(for: .milliseconds(1200))
+      }
+      try await cluster.wait(until: "the check fails on n2") { try !cluster.tracker("service", on: "n2").up }
+      for node in ["n1", "n2"] { try cluster[node].perform("pkill -CONT -x vipd-launcher") }
+      try await cluster.allNodesAreHealthy()
+      #expect(try cluster.router(on: "n2").transitions == transitions)
+    }
+  }
+
   @Test(
     "A script or an interpreter on a hung share blocks no other script",
     arguments: ["/run/share/check", "/run/interpreted"])

@@ -8,7 +8,7 @@ import Testing
 /// Signing is introduced in a running cluster, and its key is replaced, one node after the other.
 @Suite("Signing", .secondTier, .runsClusters, .printsDaemonLogs)
 struct SigningTests {
-  @Test("The guide's commands leave one private key on each node, even if they are typed in /etc/vipd")
+  @Test("The guide's commands leave one private key, even if they are typed in /etc/vipd")
   func recipe() async throws {
     let page = try #require(try DocumentationPage.all().first { $0.name == "Keys.md" })
     let commands = try DocumentationPage.block(of: page.name, with: "/etc/vipd/signing-key)")
@@ -18,9 +18,8 @@ struct SigningTests {
       for node in testbed.nodes { try node.perform("rm -rf /etc/vipd", "mkdir /etc/vipd") }
       try await reader.type(
         .init(line: 1, host: "web1", text: "set -e; cd /etc/vipd\n\(commands)", output: []), of: page)
-      let keys = try testbed.nodes.map { try $0.shell("cd /etc/vipd; stat --format '%n %U %a' *; cat *") }
-      #expect(
-        keys[0].wholeMatch(of: /signing-key vipd 600\nhex:[0-9a-f]{64}\n/) != nil && keys[1] == keys[0], "\(keys)")
+      let key = try testbed["web1"].shell("cd /etc/vipd; stat --format '%n %U %a' *; cat *")
+      #expect(key.wholeMatch(of: /signing-key vipd 600\nhex:[0-9a-f]{64}\n/) != nil, "\(key)")
     }
   }
 

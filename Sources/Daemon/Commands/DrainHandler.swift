@@ -11,14 +11,13 @@ import Status
 import TextOutput
 import VRRP
 
-/// `vipctl drain` and `vipctl resume`. A drained node hands its addresses over, and holds them only if no other node
+/// `vipctl drain`. A drained node hands its addresses over, and holds them only if no other node
 /// can. With --force, it holds none.
-struct DrainCommands {
+struct DrainHandler {
   let context: NodeContext
   let drains: DrainStore
   /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
   let connections: ConnectionWorker?
-  let monitor: SharedMonitor
   let risks: [VRID: HandoverRisks]
 
   private var driver: NodeDriver { context.driver }
@@ -35,11 +34,11 @@ struct DrainCommands {
     if let failure = await waitForHandover(held, observer) {
       // An admin may have resumed the node meanwhile.
       if drains.current != nil { receipt = drains.undo(restoring: earlierDrain, because: failure) }
-      throw refusal(failure + (await saveWarning(receipt)))
+      throw refusal(failure + (await drains.saveWarning(receipt)))
     }
     await driver.waitForKernel()
     let withoutHolder = held.filter { !observer.hasSuccessor($0) }
-    let warning = await saveWarning(receipt)
+    let warning = await drains.saveWarning(receipt)
     guard withoutHolder.isEmpty else {
       throw ControlFailure(
         "\(withoutHolder.names): no node holds it now, so clients get no answer (`vipctl resume` here, or on another node)"
@@ -47,46 +46,6 @@ struct DrainCommands {
     }
     let outcome = confirmation(of: request, handedOver: held) + leftoverWarning
     // The drain stays in effect, but `vipctl drain --for 1h && reboot` must not go on.
-    guard warning.isEmpty else { throw ControlFailure(outcome + warning) }
-    return outcome
-  }
-
-  /// What `resume` adds if it overrules the surveys; otherwise empty.
-  private var closedPortWarning: String {
-    for router in driver.node.routers {
-      guard case .closedPort(let port) = risks[router.vrid]?.standbys[context.name.rawValue] else { continue }
-      return "; it may now get the address, although no other node can connect to \(port) here "
-        + "(if clients cannot either, run `vipctl drain`)"
-    }
-    return ""
-  }
-
-  nonisolated(nonsending) func resume() async throws(ControlFailure) -> String {
-    let pinned = driver.node.routers.filter(\.participation.isPinned).map(\.configuration)
-    let isDrained = drains.current != nil
-    let demoted = driver.node.routers.filter { router in
-      router.participation.lastDemotion?.endsWithResume(ofDrainedNode: isDrained) == true
-    }.map(\.configuration)
-    if !isDrained { monitor.change { $0.overruleClosedPorts() } }
-    guard drains.current != nil || !pinned.isEmpty || !demoted.isEmpty else {
-      let outcome = "\(context.name) was not drained" + closedPortWarning
-      guard let target = driver.checks.pinnedNode else { return outcome }
-      return "\(outcome) (an admin has moved addresses to \(target): if the reason for that is gone, run this there)"
-    }
-    var effects: [String] = []
-    if drains.current != nil { effects.append("\(context.name) rejoined the election") }
-    if !pinned.isEmpty {
-      effects.append("\(pinned.names): no longer pinned to this node; normal priorities apply again")
-    }
-    if !demoted.isEmpty {
-      effects.append("\(demoted.names): \(context.name) is no longer demoted")
-      context.reporter.announce(.daemon, "\(demoted.names): an admin has ended the demotion")
-    }
-    let receipt = drains.resume()
-    let closed = driver.node.routers.filter { $0.participation.demotion != nil }.map(\.configuration)
-    if !closed.isEmpty { effects.append("\(closed.names): it stays demoted until another node can connect to it") }
-    let outcome = effects.joined(separator: "; ") + (isDrained ? "" : closedPortWarning)
-    let warning = await saveWarning(receipt)
     guard warning.isEmpty else { throw ControlFailure(outcome + warning) }
     return outcome
   }
@@ -166,12 +125,6 @@ struct DrainCommands {
       "; but clients may still reach this host: it has \(addresses.joined(separator: ", ")), which vipd did not add"
   }
 
-  /// Waits for the disk, and returns the end of a sentence about a failure; empty if the change is saved.
-  private nonisolated(nonsending) func saveWarning(_ receipt: SaveReceipt) async -> String {
-    guard let failure = await receipt.failure() else { return "" }
-    guard drains.current == nil else { return "; the drain is not saved and ends if vipd restarts: \(failure)" }
-    return "; this is not saved, and the node is drained or demoted again if vipd restarts: \(failure)"
-  }
 }
 
 extension UnkeptConnections {
