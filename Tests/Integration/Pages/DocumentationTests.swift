@@ -34,7 +34,7 @@ struct DocumentationTests {
       for node in testbed.nodes { try node.perform("chmod 600 /etc/keepalived/keepalived.conf") }
       for command in page.commands {
         try await reader.type(command, of: page)
-        if command.text == "vipctl reload" {
+        if command.text.hasPrefix("vipctl apply") {
           #expect(try testbed[command.host].shell("stat --format %U:%G:%a /etc/vipd/vipd.yaml") == "root:vipd:640\n")
         }
       }

@@ -124,7 +124,10 @@ private struct Managers {
         try await injectFaults()
         try await reader.type(command, of: page)
         // These hosts have no systemd, so the first check that runs as root needs a restart.
-        for node in testbed.nodes { try reader.require("systemctl restart vipd", on: node.name) }
+        let edited = try reader.require("base64 -w 0 new.yaml", on: command.host)
+        for node in testbed.nodes {
+          try reader.require("echo \(edited) | base64 -d >/etc/vipd/vipd.yaml; systemctl restart vipd", on: node.name)
+        }
       } else {
         try await reader.type(command, of: page)
       }

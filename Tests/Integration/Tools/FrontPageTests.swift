@@ -175,6 +175,26 @@ struct FrontPageTests {
     }
   }
 
+  @Test("`init` accepts a redirect to a login page or to another host")
+  func acceptedRedirects() async throws {
+    let directives = """
+      if ($host = a.example) { return 302 https://a.example/login; }
+      if ($host = b.example) { return 301 https://shop.example/; }
+      return 301 https://$host$request_uri;
+      """
+    try await Cluster.with(text: "", on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      try cluster.n1.startNginx(adding: directives)
+      try await cluster.wait(until: "nginx answers") {
+        try cluster.n1.run("curl", ["http://127.0.0.1/"]).status.isSuccess
+      }
+      for (site, isAccepted) in ["a.example": true, "b.example": true, "c.example": false, "127.0.0.1": false] {
+        let options = ["--directory", "/run/\(site)", "--nodes", "10.0.10.31", "--check", "http://\(site)/"]
+        let result = try cluster.n1.run(Programs.beside("vipctl"), ["init", "10.0.10.39/24"] + options)
+        #expect(result.status.isSuccess == isAccepted, "\(result)")
+      }
+    }
+  }
+
   private func doctor(on node: String, of cluster: Cluster) throws -> String {
     try cluster.vipctl("doctor", "--listen", "0", "--json", "--config", "/run/rehearsal/vipd.yaml", on: node).output
   }

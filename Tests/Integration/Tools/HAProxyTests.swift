@@ -102,7 +102,7 @@ struct HAProxyTests {
         pair.proxies[node.name] = try node.spawn("haproxy", ["-W", "-f", file])
       }
       try pair.reader.require(recipe.commands, on: "web1")
-      for start in ["tar ", "systemctl enable"] {
+      for start in ["vipctl apply", "systemctl enable"] {
         try await pair.reader.type(#require(tutorial.commands.first { $0.text.hasPrefix(start) }), of: tutorial)
       }
       try await pair.reader.wait(for: "vipctl status", on: "web1", toSay: "OK, \(Self.address) is reachable from web2")

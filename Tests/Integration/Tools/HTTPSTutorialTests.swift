@@ -67,11 +67,11 @@ struct HTTPSTutorialTests {
   }
 
   @Test(
-    "After the doctor's cure for a redirect, a dead application moves the address",
+    "`init` refuses a redirect that it sees. After the doctor's cure for another, a dead application moves the address",
     arguments: ["http://www.example.com/", "https://example.com/"])
   func redirect(from url: String) async throws {
     try await Pair.with { pair in
-      try await pair.start(url: url)
+      try await pair.start(url: url, isRefusedWhileNginxRuns: true)
       let warning = try #require(try pair.findings(on: "web1").first { $0.text.contains("redirect") })
       let cure = try #require(warning.fix.advice?.firstMatch(of: /check (\S+) instead, with `(.*?)`/))
       try pair.edit(#"/{http:/s|url: .*, status|url: "\#(cure.1)", \#(cure.2), status|"#)
@@ -111,13 +111,20 @@ private struct Pair {
   }
 
   /// Types the commands of steps 2 to 4, with this URL as the site's.
-  func start(url: String = "https://www.example.com/") async throws {
+  func start(url: String = "https://www.example.com/", isRefusedWhileNginxRuns: Bool = false) async throws {
     let tutorial = try #require(try DocumentationPage.all().first { $0.name == "Nginx.md" })
-    for start in ["apt-get install", "vipctl init", "tar ", "systemctl enable"] {
+    for start in ["apt-get install", "vipctl init", "vipctl apply", "systemctl enable"] {
       var command = try #require(tutorial.commands.first { $0.text.hasPrefix(start) })
       command.text.replace("https://www.example.com/", with: url)
       command.output = []
+      let stopsNginx = isRefusedWhileNginxRuns && start == "vipctl init"
+      if stopsNginx {
+        let refusal = try run("! \(command.text) && ! test -e /etc/vipd/vipd.yaml", on: "web1")
+        #expect(refusal.contains("use --check https://www.example.com/"), "\(refusal)")
+        try run("systemctl stop nginx", on: "web1")
+      }
       try await reader.type(command, of: tutorial)
+      if stopsNginx { try run("systemctl start nginx", on: "web1") }
     }
   }
 

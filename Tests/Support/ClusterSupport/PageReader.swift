@@ -72,7 +72,6 @@ struct PageReader {
         throw TestbedError(place, cause: "prints \(last.map { "\($0.output)\n(\($0.status))" } ?? "nothing")")
       }
       if command.text.hasPrefix("scp ") || command.text.contains("; do scp ") { try deliverCopies(from: host) }
-      if command.text.contains("| ssh ") { try runRemoteCommand(from: host) }
     }
   }
 
@@ -117,13 +116,6 @@ struct PageReader {
     }
   }
 
-  /// The stub for `ssh` only notes its host, its command, and its input.
-  private func runRemoteCommand(from host: String) throws {
-    let lines = try require("cat /run/remote", on: host).split(separator: "\n")
-    let target = try #require(testbed.holders(of: String(lines[0])).first)
-    try require("echo \(lines[2]) | base64 -d | \(lines[1])", on: target.name)
-  }
-
   // MARK: Environments
 
   func prepare() async throws {
@@ -135,13 +127,12 @@ struct PageReader {
       try doctor.standIn("systemctl", on: node.name, Self.serviceManager)
       try doctor.standIn("apt-get", on: node.name, Self.packageManager)
       try doctor.standIn("scp", on: node.name, #"[ "$1" != -r ] || shift; echo "$1 $2" >>/run/copies"#)
-      try doctor.standIn("ssh", on: node.name, Self.ssh)
+      try doctor.standIn("ssh", on: node.name, #"exec /run/remote-shell/ssh "$@""#)
+      try await node.startRemoteShell()
       try doctor.standIn("hostname", on: node.name, "echo \(node.name)")
     }
     switch environment {
-    case .vipd:
-      for node in testbed.nodes { try await node.startRemoteShell() }
-      try await prepareDaemons(file: Self.smallFile, port: 443)
+    case .vipd: try await prepareDaemons(file: Self.smallFile, port: 443)
     case .example:
       for node in testbed.nodes { try await node.startStubsOfSwarmExample() }
       try await prepareDaemons(file: DocumentationPage.readmeFile(), port: 80)
@@ -152,12 +143,6 @@ struct PageReader {
     case .compose: try await prepareCompose()
     }
   }
-
-  /// A stub for ssh. Only `vipctl apply` passes options, and needs an answer.
-  private static let ssh: String = #"""
-    [ "$1" != -T ] || exec /run/remote-shell/ssh "$@"
-    { echo "${1#*@}"; shift; echo "$*"; base64 -w 0; } >/run/remote
-    """#
 
   /// What the package's scripts do.
   private static let packageManager = """
