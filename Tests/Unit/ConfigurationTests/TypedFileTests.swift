@@ -57,6 +57,14 @@ struct TypedFileTests {
     #expect(log.contains("unknown key") && !log.contains("Zkw"), "\(log)")
   }
 
+  @Test("The log quotes nothing of a large alias")
+  func largeAlias() {
+    let entries = (0..<300).map { number in "{\"Zkw' \(number)\": 1}" }.joined(separator: ", ")
+    let text = "cluster: c\nnodes: [{name: a, address: 10.0.10.31}]\nx: &a [\(entries)]\nalerts: *a"
+    let log = "\(ClusterFile.parse(text: text, fileName: "f").diagnostics)"
+    #expect(log.contains("unknown key '…'") && !log.contains("Zkw"), "\(log)")
+  }
+
   @Test(arguments: [
     ("LOG_TAG=\"keepalived-check\"\nlogger -t \"$LOG_TAG\" down", false), ("LOG_TAG=keepalived-check", false),
     ("mysql -u keepalived -e 'select 1'", false), ("curl -A keepalived -fs http://127.0.0.1/ | grep -q ok", false),

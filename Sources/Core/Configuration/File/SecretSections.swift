@@ -8,6 +8,7 @@ struct SecretSections {
   private typealias Request = ClusterConfiguration.Request
 
   private static let ellipsis = "'…'"
+  private static let maxSearchedTexts: Int = 200
   private static let endOfFile = SourcePosition(line: .max, column: .max)
   private static let sectionKeys = ["alerts", "notify", "password", "signing"]
   /// The keys outside those sections whose value may have a secret.
@@ -46,11 +47,8 @@ struct SecretSections {
     // A section from an alias has no range, because all its parts are at one position.
     let isInSection = texts[diagnostic.position] != nil || ranges.contains { $0.contains(diagnostic.position) }
     guard diagnostic.severity == .error, isInSection else { return concealingURLs(in: diagnostic) }
-    var message = diagnostic.message
     // Whole texts go first, because they may contain quotation marks.
-    for text in texts[diagnostic.position] ?? [] where !Self.ownWords.contains(text.quoted) {
-      message.replace(text.quoted, with: Self.ellipsis)
-    }
+    let message: String = Self.hiding(texts[diagnostic.position] ?? [], in: diagnostic.message, except: Self.ownWords)
     var concealed = diagnostic
     if cutOffKeys.contains(diagnostic.position) {
       concealed.hint = "in braces, a comma ends a value: put the value before this in quotation marks"
@@ -62,11 +60,24 @@ struct SecretSections {
   }
 
   private func concealingURLs(in diagnostic: Diagnostic) -> Diagnostic {
-    var message = diagnostic.message
-    for url in urls[diagnostic.position] ?? [] { message.replace(url.quoted, with: Self.ellipsis) }
+    let message: String = Self.hiding(urls[diagnostic.position] ?? [], in: diagnostic.message, except: [])
     var concealed = diagnostic
     if message != diagnostic.message { concealed.concealedMessage = printable(message.hidingPasswords) }
     return concealed
+  }
+
+  /// The message without its quotations of these texts. An alias can put thousands of texts at one position. The message
+  /// then ends at its first quotation, because a search for each text would take seconds.
+  private static func hiding(_ texts: [String], in message: String, except harmless: Set<String>) -> String {
+    guard texts.count <= maxSearchedTexts else {
+      guard let start = message.unicodeScalars.firstIndex(of: "'") else { return message }
+      return String(message.unicodeScalars[..<start]) + ellipsis
+    }
+    var hidden: String = message
+    for quotation in texts.map(\.quoted) where !harmless.contains(quotation) {
+      hidden.replace(quotation, with: ellipsis)
+    }
+    return hidden
   }
 
   /// - Parameter end: where the next key or element after `node` begins.
