@@ -114,5 +114,8 @@ public struct ClusterSource: Sendable {
   }
 
   /// Root may be able to read a secret that this vipd cannot.
-  private func mayPassAtStart(_ failure: LoadFailure) -> Bool { !failure.isMistake || startsAsRoot && failure.isDenied }
+  private func mayPassAtStart(_ failure: LoadFailure) -> Bool {
+    guard failure.isMistake else { return true }
+    return startsAsRoot && failure.isDenied
+  }
 }

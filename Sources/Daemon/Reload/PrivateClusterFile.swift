@@ -47,8 +47,8 @@ public final class PrivateClusterFile: Sendable {
   public static func send() throws {
     let path: String = ClusterFile.standardPath
     var problem: String?
-    let contents: [UInt8] = try ClusterFile.bytes(ofFileAt: path) {
-      problem = FileTrust().problem(with: path, opened: $0)
+    let contents: [UInt8] = try ClusterFile.bytes(ofFileAt: path) { status in
+      problem = FileTrust().problem(with: path, opened: status)
     }
     if let problem { throw LoadFailure(problem) }
     try FileDescriptor.standardOutput.writeAll(contents + [endMark])

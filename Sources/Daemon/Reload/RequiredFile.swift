@@ -27,7 +27,8 @@ struct RequiredFile: Sendable, Hashable {
 
   /// The warning after opening the file has failed with the `errno` `code`; nil if that says nothing about a restart.
   func problem(after code: CInt, startsAsRoot: Bool) -> Problem? {
-    let isReadableAtStart = code == EACCES && (startsAsRoot || PrivateClusterFile.isOffered(for: path))
+    let isReadByRoot: Bool = startsAsRoot || PrivateClusterFile.isOffered(for: path)
+    let isReadableAtStart = code == EACCES && isReadByRoot
     guard !isShortage(code), !isReadableAtStart else { return nil }
 
     let isDeletedKey = kind == .clusterKey && code == ENOENT

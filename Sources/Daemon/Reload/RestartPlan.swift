@@ -16,7 +16,8 @@ struct RestartPlan {
 
   /// - Parameter nextNode: this node's name in the `next` file.
   init(from context: NodeContext, to next: ClusterConfiguration, as nextNode: NodeName) {
-    let (present, node): (ClusterConfiguration, NodeName) = (context.cluster, context.name)
+    let present: ClusterConfiguration = context.cluster
+    let node: NodeName = context.name
     let oldRouters = context.ownRouters
     let newRouters = next.virtualRouters(for: nextNode, without: context.store.state.refusedAddresses ?? [])
     for new in newRouters {

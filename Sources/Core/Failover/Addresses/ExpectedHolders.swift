@@ -29,9 +29,8 @@ public struct ExpectedHolders {
   /// The present holder; for a new virtual router, the node with the highest priority.
   func holder(of router: VirtualRouterConfiguration) -> String {
     if let holder = node.routers[router.vrid]?.holders(at: now).first { return holder }
-    let better: [Peer] = router.families.flatMap(\.peers).filter {
-      $0.healthyPriority ?? .least > router.healthyPriority
-    }
-    return better.max { $0.healthyPriority ?? .least < $1.healthyPriority ?? .least }?.node ?? node.conditions.name
+    func priority(of peer: Peer) -> Priority { peer.healthyPriority ?? .least }
+    let better: [Peer] = router.families.flatMap(\.peers).filter { priority(of: $0) > router.healthyPriority }
+    return better.max { priority(of: $0) < priority(of: $1) }?.node ?? node.conditions.name
   }
 }

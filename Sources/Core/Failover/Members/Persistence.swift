@@ -84,7 +84,10 @@ struct Persistence: Sendable {
     guard addresses.held != value.heldAddresses ?? [] || addresses.staticCopies != value.staticCopies ?? [] else {
       return
     }
-    change { ($0.heldAddresses, $0.staticCopies) = (addresses.held, addresses.staticCopies) }
+    change { state in
+      state.heldAddresses = addresses.held
+      state.staticCopies = addresses.staticCopies
+    }
   }
 
   mutating func remember(uplinks: Set<Uplink>) {

@@ -108,7 +108,11 @@ struct AddressLocator {
   private func routeGap(of node: String, beside other: String?) -> RouteGap? {
     let own: [IPFamily: RouteGap] = cluster.member(node, in: router)?.role.routeGaps ?? [:]
     let theirs: [IPFamily: RouteGap] = other.flatMap { cluster.member($0, in: router)?.role.routeGaps } ?? [:]
-    return own.filter { family, gap in theirs[family].map { $0 < gap } ?? true }.values.max()
+    let longer: [IPFamily: RouteGap] = own.filter { family, gap in
+      guard let theirGap = theirs[family] else { return true }
+      return theirGap < gap
+    }
+    return longer.values.max()
   }
 
   /// This node, the successor, or the holder, if a move would gain or lose a default route.

@@ -171,7 +171,8 @@ final class ConversionFiles: Sendable {
 
   /// The patterns that a pattern with braces stands for; nil if they are too many.
   private static func expandingBraces(in pattern: String) -> [String]? {
-    var (pending, expanded): ([String], [String]) = ([pattern], [])
+    var pending: [String] = [pattern]
+    var expanded: [String] = []
     while let next = pending.popLast() {
       guard pending.count + expanded.count < maxAlternatives else { return nil }
       guard let braces = next.firstMatch(of: /\{([^{}]*)\}/) else {

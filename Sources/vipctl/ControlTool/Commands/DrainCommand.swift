@@ -102,7 +102,8 @@ struct DrainCommand: AsyncParsableCommand {
       guard let holder = status.nodes.first(where: { address.holders == [$0.node] }) else { continue }
       let isDemoted: Bool = holder.report?.roles.first { $0.name == address.virtualRouter }?.isDemoted == true
       let isRepeated: Bool = status.drain != nil && !status.summary.isOnlyUnverified(address)
-      guard isRepeated || isDemoted && !address.isReady else { continue }
+      let isStuck: Bool = isDemoted && !address.isReady
+      guard isRepeated || isStuck else { continue }
       throw failure(
         "\(status.node) is drained, but \(address.affectedTitle) is unreachable on \(holder.node) "
           + "(if clients get no answer either, run `vipctl resume` on \(status.node))")

@@ -67,7 +67,8 @@ extension DaemonState.Router {
   fileprivate init(_ address: AddressSummary, role: NodeReport.Role?) {
     self.init(name: address.virtualRouter, addresses: address.addresses, holders: address.holders)
     isFitHere = role?.fault == nil || address.state == .unhealthy
-    isInTransition = address.areHooksUnfinished || address.hasJustMoved && address.outsideView != nil
+    let awaitsProbes: Bool = address.hasJustMoved && address.outsideView != nil
+    isInTransition = address.areHooksUnfinished || awaitsProbes
     guard address.state < .held else { return }
     fault = "\(address.affectedTitle) is \(address.stateInWords)"
     guard let view = address.outsideView, view.state?.isFailure == true else { return }

@@ -103,13 +103,16 @@ struct Rollout: Sendable {
   }
 
   private mutating func begin(_ next: Phase, at now: Duration) {
-    (phase, phaseBegin, unreachableSince) = (next, now, nil)
+    phase = next
+    phaseBegin = now
+    unreachableSince = nil
   }
 
   private mutating func rollBack(because cause: String) {
     failure = cause
     messages += [cause, "Rolling back."]
-    (phase, queue) = (.restoring, touched.reversed())
+    phase = .restoring
+    queue = touched.reversed()
   }
 
   private var viewsBefore: [DaemonState.Router] { nodes.flatMap { $0.before.daemon?.routers ?? [] } }
@@ -149,13 +152,17 @@ struct Rollout: Sendable {
     let views: [DaemonState.Router] = views(in: daemons)
     if !isForced, !views.isEmpty {
       guard isSettled(despite: Settling.obstacle(in: views, before: viewsBefore), on: nil, at: now) else { return }
-      guard hasRechecked else { return isRecheckDue = now - phaseBegin >= Self.timeBeforeRecheck }
+      guard hasRechecked else {
+        isRecheckDue = now - phaseBegin >= Self.timeBeforeRecheck
+        return
+      }
       if let awaited = awaitedEvidence(daemons) {
         guard now - phaseBegin >= timeout else { return }
         messages.append("The cluster is not ready for maintenance yet: \(awaited)")
       }
     }
-    (phase, queue) = (.committing, touched)
+    phase = .committing
+    queue = touched
   }
 
   /// What may still show a fault: a probe, or a failback. A degraded cluster cannot become ready.
