@@ -70,7 +70,7 @@ struct DrainCommand: AsyncParsableCommand {
       let outcome = try await takeBack(fault.harmed, to: before.node)
       throw failure("\(before.node) was not drained: \(fault.cause); \(outcome)")
     }
-    if moved.isEmpty, !force { try requireNoDependence(in: before) }
+    if moved.isEmpty, !force { try await requireNoDependence(in: before) }
     // Verifying takes seconds, in which another admin may have resumed this node.
     let hasVerified = moved.contains { $0.outsideView != nil }
     if hasVerified { try await requireNoAddress(in: daemon.client.status()) }
@@ -97,11 +97,17 @@ struct DrainCommand: AsyncParsableCommand {
 
   /// Throws if an earlier drain may have left an address on a node where it is unreachable. Clients may depend on this
   /// node then, so `until vipctl drain; do :; done; reboot` must not go on.
-  private func requireNoDependence(in status: NodeStatus) throws {
-    for address in status.summary.addresses where address.state == .unreachable {
+  private func requireNoDependence(in status: NodeStatus) async throws {
+    let unreachable: [AddressSummary] = status.summary.addresses.filter { $0.state == .unreachable }
+    guard !unreachable.isEmpty else { return }
+    let moves: [HistoryEntry] = try await daemon.client.history().moves.filter(\.isMove)
+    for address in unreachable {
       guard let holder = status.nodes.first(where: { address.holders == [$0.node] }) else { continue }
       let isDemoted: Bool = holder.report?.roles.first { $0.name == address.virtualRouter }?.isDemoted == true
-      let isRepeated: Bool = status.drain != nil && !status.summary.isOnlyUnverified(address)
+      // A standby that reaches nothing calls every holder unreachable, but its drain has moved nothing.
+      let lastMove: HistoryEntry? = moves.last { $0.virtualRouters.contains(address.virtualRouter) }
+      let mayHaveLeftHere: Bool = lastMove == nil || lastMove?.from == status.node
+      let isRepeated: Bool = status.drain != nil && mayHaveLeftHere && !status.summary.isOnlyUnverified(address)
       let isStuck: Bool = isDemoted && !address.isReady
       guard isRepeated || isStuck else { continue }
       throw failure(

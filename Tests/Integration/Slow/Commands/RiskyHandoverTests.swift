@@ -115,6 +115,24 @@ struct RiskyHandoverTests {
     }
   }
 
+  @Test("A node that cannot reach the holder fails a repeated drain only if it has given the address away")
+  func repeatedDrainOfObserver() async throws {
+    try await Cluster.withReachableAddress(ClusterFile(more: ["verify: {tcp: 80}"]), on: .lan(nodes: 2)) { cluster in
+      try cluster["n1"].filterInput("tcp dport 80 drop")
+      try await cluster.awaitStatus(on: "n2", saying: "is unreachable")
+      for _ in 0..<2 { try cluster.command("drain", on: "n2") }
+      try cluster.command("resume", on: "n2")
+      try cluster["n1"].openInput()
+      try cluster.command("wait", on: "n1")
+
+      try cluster.command("drain", on: "n1")
+      try cluster["n2"].filterInput("tcp dport 80 drop")
+      try await cluster.awaitStatus(on: "n1", saying: "is unreachable")
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains("is unreachable on n2"), "\(drain)")
+    }
+  }
+
   @Test("A drain waits for the new holder's hook, which may open the way for clients")
   func slowHook() async throws {
     let file = ClusterFile(more: ["verify: {tcp: 80}", "notify: {run: [/bin/sleep, '15'], when: active}"])
