@@ -85,7 +85,9 @@ extension ClusterModel {
   private var lastFaultEnd: Instant { max(lastDisturbance, stalledUntil, attackEnd) }
 
   /// The end of the last timer that vipd may wait for after a fault.
-  private var lastWaitEnd: Instant { max(leaseEnd, networkReviewEnd, lastDampingEnd, readinessEnd) }
+  private var lastWaitEnd: Instant {
+    readinessEnds.values.reduce(max(leaseEnd, networkReviewEnd, lastDampingEnd), max)
+  }
 
   /// When a node that had failed repeatedly last got the right to preempt a healthy one.
   private var lastDampingEnd: Instant {

@@ -41,7 +41,7 @@ public struct ClusterModel: Sendable {
   private(set) var leaseEnd = Instant(sinceBoot: .zero)
   /// Until when a holder may be waiting in the prepare step of a handover for a successor that has just died, or
   /// has removed the virtual router too.
-  private(set) var readinessEnd = Instant(sinceBoot: .zero)
+  private(set) var readinessEnds: [VRID: Instant] = [:]
   /// When the nodes know for sure that a cut link works again: one hello crosses it, and the next one confirms that.
   /// ElectionRules.md, deaf-holder rule and one-way-link rule
   private(set) var hearingEnd: Instant = Instant(sinceBoot: .zero)
@@ -190,11 +190,11 @@ extension ClusterModel {
         backoffEnd = time + .milliseconds(32_500)
       }
       if !isPreparing {
-        readinessEnd = min(readinessEnd, time)
+        readinessEnds[vrid] = readinessEnds[vrid].map { min($0, time) }
       } else if time - lastInterruption < .seconds(3)
         || self[name]?.removed.contains(where: { $0.vrid == vrid }) == true
       {
-        readinessEnd = time + .milliseconds(2500)
+        readinessEnds[vrid] = time + .milliseconds(2500)
       }
     case .sent, .named, .moved, .discarded, .announced, .spinning, .followed:
       break
