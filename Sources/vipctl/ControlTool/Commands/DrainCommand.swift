@@ -105,8 +105,8 @@ struct DrainCommand: AsyncParsableCommand {
       guard let holder = status.nodes.first(where: { address.holders == [$0.node] }) else { continue }
       let isDemoted: Bool = holder.report?.roles.first { $0.name == address.virtualRouter }?.isDemoted == true
       // A standby that reaches nothing calls every holder unreachable, but its drain has moved nothing.
-      let lastMove: HistoryEntry? = moves.last { $0.virtualRouters.contains(address.virtualRouter) }
-      let mayHaveLeftHere: Bool = lastMove == nil || lastMove?.from == status.node
+      let formerHolders: [String?] = moves.filter { $0.virtualRouter == address.virtualRouter }.map(\.from)
+      let mayHaveLeftHere: Bool = formerHolders.isEmpty || formerHolders.contains(status.node)
       let isRepeated: Bool = status.drain != nil && mayHaveLeftHere && !status.summary.isOnlyUnverified(address)
       let isStuck: Bool = isDemoted && !address.isReady
       guard isRepeated || isStuck else { continue }

@@ -133,6 +133,19 @@ struct RiskyHandoverTests {
     }
   }
 
+  @Test("A repeated drain also fails if the address has gone on to an unreachable third node")
+  func repeatedDrainAfterSecondMove() async throws {
+    try await Cluster.withReachableAddress(ClusterFile(more: ["verify: {tcp: 80}"])) { cluster in
+      try cluster.command("drain", on: "n1")
+      try await cluster.stop("n2")
+      try await cluster.holder(is: "n3")
+      try cluster["n3"].filterInput("tcp dport 80 drop")
+      try await cluster.awaitStatus(on: "n1", saying: "is unreachable")
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains("is unreachable on n3"), "\(drain)")
+    }
+  }
+
   @Test("A drain waits for the new holder's hook, which may open the way for clients")
   func slowHook() async throws {
     let file = ClusterFile(more: ["verify: {tcp: 80}", "notify: {run: [/bin/sleep, '15'], when: active}"])
