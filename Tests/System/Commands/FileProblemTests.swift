@@ -19,9 +19,9 @@ struct FileProblemTests {
       #expect(try cluster.doctor.examine("n1", ["--listen", "0"]).status == .exited(2))
       try cluster.reload("n2", adding: "alerts: [{run: [/bin/true], root: true}]")
       #expect(try cluster.status("n2").configuration.rejected?.contains("restart vipd as root") == true)
+      #expect(try cluster.doctor.examine("n2", ["--listen", "0"]).status == .exited(3))
 
       try cluster["n2"].write(cluster.fileText, toRun: "rehearsal/vipd.yaml")
-      #expect(try cluster.doctor.examine("n2", ["--listen", "0"]).status == .exited(3))
       try cluster.command("reload", on: "n2")
       try await cluster.waitForProblems([], on: "n1")
     }
