@@ -177,6 +177,11 @@ public struct CommandChecks {
       return HandoverRefusal(
         message: "\(warning), because it has lost its default route (\(remedy))",
         awaitedCondition: gap == .brief ? "\(successor) has its default route again" : nil)
+    case .missingAddress(let address):
+      let remedy: String = "give all nodes the same file with `vipctl apply`\(detour)"
+      return HandoverRefusal(
+        message: "\(name): \(successor) would drop \(address), because its cluster file lacks it (\(remedy))",
+        awaitedCondition: "\(successor) has the holder's addresses in its file")
     case .noIPContact(let cause) where hasThirdLiveNode:
       return HandoverRefusal(
         message: "\(warning), because \(cause) (repair \(successor)\(detour))", awaitedCondition: nil)

@@ -1,3 +1,5 @@
+import NetworkTypes
+
 /// The nodes of one virtual router that clients probably cannot reach, although the election would choose them.
 ///
 /// The status finds them in the nodes' reports. Only `vipctl drain` and `vipctl move` act on them, by refusing.
@@ -12,6 +14,8 @@ public struct HandoverRisks: Sendable, Equatable {
     case noIPContact(String)
     /// The standby lacks a default route that it has had, and the holder has not lost its own.
     case lostRoute(RouteGap)
+    /// The standby's cluster file lacks this address of the holder, so no host would have it.
+    case missingAddress(IPAddress)
   }
 
   /// The evidence that clients may depend on this node, even while it holds no address.

@@ -88,6 +88,11 @@ struct AddressLocator {
   /// which are ahead of the reports just after a `vipctl resume`, so unhealthy nodes are not left out here.
   var risks: HandoverRisks {
     var risks: [String: HandoverRisks.Risk] = [:]
+    if let holder = election.holders.first {
+      for member in members {
+        risks[member.node] = missingAddress(of: member, beside: holder).map(HandoverRisks.Risk.missingAddress)
+      }
+    }
     for node in cluster.unsurveyedNodes(in: election) { risks[node] = .unsurveyedPort(election.verifiedPortInWords) }
     for member in members {
       if let gap = routeGap(of: member.node, beside: election.holders.first) { risks[member.node] = .lostRoute(gap) }
@@ -186,9 +191,15 @@ struct AddressLocator {
     guard receivesAdvertisements(next, holder: holder) else {
       return "it does not receive the advertisements of \(holder)"
     }
-    let held = cluster.member(holder, in: router)?.role.addresses ?? []
-    let lacking = held.first { !next.role.addresses.contains($0) }
-    return lacking.map { "its cluster file lacks \($0)" }
+    return missingAddress(of: next, beside: holder).map { "its cluster file lacks \($0)" }
+  }
+
+  /// The first of the holder's addresses that a node's cluster file lacks; nil if it has all.
+  private func missingAddress(of node: ReportedRole, beside holder: String) -> IPAddress? {
+    let held: [IPAddress] = cluster.member(holder, in: router)?.role.addresses ?? []
+    guard held != node.role.addresses else { return nil }
+    let known: Set<IPAddress> = Set(node.role.addresses)
+    return held.first { !known.contains($0) }
   }
 
   /// Whether a standby receives the advertisements of the holder, or of another live node. Following another node is

@@ -17,7 +17,7 @@ struct DrainCommand: AsyncParsableCommand {
       takes an address only if no node holds it, and does not replace an unhealthy holder. A drain survives a restart of vipd. \
       Without --for, it ends when the host boots.
 
-      The command refuses while the cluster file on disk is invalid or was refused. It refuses a successor that is unhealthy, or exchanges no IP packets with this node. It cannot see the health of keepalived, or of a node \
+      The command refuses while the cluster file on disk is invalid or was refused. It refuses a successor that is unhealthy, would drop an address, or exchanges no IP packets with this node. It cannot see the health of keepalived, or of a node \
       without the same key. With `verify`, it reports whether the new holder responds. With `verify`'s `failover`, it takes the drain back if no standby can connect to the new holder, refuses a successor whose \
       port stays closed for 13 s, and does not drain the last healthy node whose port is open.
 

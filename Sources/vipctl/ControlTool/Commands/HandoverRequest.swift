@@ -4,7 +4,7 @@ import HostTools
 import Status
 import TextOutput
 
-/// Sends a drain or a move, and repeats it while vipd refuses it only because of a port survey that may be out of date.
+/// Sends a drain or a move, and repeats it while vipd refuses it only because of a report that may be out of date.
 ///
 /// vipctl waits, and not vipd, so that an admin who interrupts the wait leaves no command behind.
 struct HandoverRequest {

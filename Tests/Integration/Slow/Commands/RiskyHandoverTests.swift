@@ -199,6 +199,22 @@ struct RiskyHandoverTests {
     }
   }
 
+  @Test("A successor whose file lacks an address is refused, but not one whose file has one more")
+  func missingAddress() async throws {
+    try await Cluster.with(ClusterFile()) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster.write(ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.40/24"]))
+      try cluster.command("reload", on: "n1")
+      try cluster.write(ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.40/24", "10.0.10.41/24"]))
+      try cluster.command("reload", on: "n3")
+      try await cluster.awaitStatus(on: "n1", saying: "n2, not ready: its cluster file lacks 10.0.10.40")
+      let advice = try cluster.expectRefusals(on: ["n1"], saying: "n2 would drop 10.0.10.40")
+      #expect(advice == [["`vipctl apply`", "`vipctl drain` on n2"], ["`vipctl apply`"]])
+      try await cluster.drainSuccessorAndHolder()
+      #expect(cluster["n3"].holds("10.0.10.40"))
+    }
+  }
+
   @Test("The last open node is not drained, although the address has failed back to a closed one")
   func lastOpenNode() async throws {
     try await Cluster.withReachableAddress(Self.failingOver, on: .lan(nodes: 2)) { cluster in
