@@ -164,7 +164,8 @@ extension NodeStatus {
     return canBeVerified && address.state != .reachable ? .unverified : nil
   }
 
-  private func role(of name: String, in address: AddressSummary) -> NodeReport.Role? {
+  /// What a live node reports about its part in a virtual router.
+  public func role(of name: String, in address: AddressSummary) -> NodeReport.Role? {
     nodes.first { $0.node == name && $0.isAlive }?.report?.roles.first { $0.name == address.virtualRouter }
   }
 

@@ -98,12 +98,17 @@ struct DrainCommand: AsyncParsableCommand {
   /// Throws if an earlier drain may have left an address on a node where it is unreachable. Clients may depend on this
   /// node then, so `until vipctl drain; do :; done; reboot` must not go on.
   private func requireNoDependence(in status: NodeStatus) async throws {
-    let unreachable: [AddressSummary] = status.summary.addresses.filter { $0.state == .unreachable }
+    let unreachable: [AddressSummary] = status.summary.addresses.filter { address in
+      // The state of an unreachable holder says only that it is unhealthy, once its checks fail too.
+      let isUnreachable: Bool = address.outsideView?.state == .unreachable
+      let couldServe: Bool = status.role(of: status.node, in: address)?.checks == .passing
+      return address.state == .unreachable || isUnreachable && couldServe
+    }
     guard !unreachable.isEmpty else { return }
     let moves: [HistoryEntry] = try await daemon.client.history().moves.filter(\.isMove)
     for address in unreachable {
       guard let holder = status.nodes.first(where: { address.holders == [$0.node] }) else { continue }
-      let isDemoted: Bool = holder.report?.roles.first { $0.name == address.virtualRouter }?.isDemoted == true
+      let isDemoted: Bool = status.role(of: holder.node, in: address)?.isDemoted == true
       // A standby that reaches nothing calls every holder unreachable, but its drain has moved nothing.
       let formerHolders: [String?] = moves.filter { $0.virtualRouter == address.virtualRouter }.map(\.from)
       let mayHaveLeftHere: Bool = formerHolders.isEmpty || formerHolders.contains(status.node)

@@ -115,6 +115,25 @@ struct RiskyHandoverTests {
     }
   }
 
+  @Test("A repeated drain still fails when the new holder's check fails too, unless this node cannot serve either")
+  func repeatedDrainBesideUnhealthyHolder() async throws {
+    let file = ClusterFile(
+      trackers: ["app": "script: [/usr/bin/test, '!', -e, /run/broken]"], more: ["verify: {tcp: 80}"])
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("drain", on: "n1")
+      try cluster["n2"].filterInput("tcp dport 80 drop")
+      try await cluster.awaitStatus(on: "n1", saying: "is unreachable")
+      try cluster["n2"].perform("touch /run/broken")
+      try await cluster.awaitStatus(on: "n1", saying: "is unhealthy")
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains("is unreachable on n2"), "\(drain)")
+
+      try cluster["n1"].perform("touch /run/broken")
+      try await cluster.wait(until: "the check fails on n1") { try cluster.status("n1").trackers[0].up == false }
+      try cluster.command("drain", on: "n1")
+    }
+  }
+
   @Test("A node that cannot reach the holder fails a repeated drain only if it has given the address away")
   func repeatedDrainOfObserver() async throws {
     try await Cluster.withReachableAddress(ClusterFile(more: ["verify: {tcp: 80}"]), on: .lan(nodes: 2)) { cluster in
