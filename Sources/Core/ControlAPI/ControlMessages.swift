@@ -54,16 +54,20 @@ public struct ReloadRequest: Sendable, Hashable {
   public var isForced: Bool
   /// Whether a dry run tries the staged file instead of the cluster file.
   public var isStaged: Bool
+  /// Whether a forced reload only restores an earlier file. It then leaves out the addresses that another host has.
+  public var isRollback: Bool
 
-  public init(isDryRun: Bool = false, isForced: Bool = false, isStaged: Bool = false) {
+  public init(isDryRun: Bool = false, isForced: Bool = false, isStaged: Bool = false, isRollback: Bool = false) {
     self.isDryRun = isDryRun
     self.isForced = isForced
     self.isStaged = isStaged
+    self.isRollback = isRollback
   }
 
   /// `?dry_run=true&force=true`; empty without options.
   public var query: String {
-    let options = [("dry_run", isDryRun), ("force", isForced), ("staged", isStaged)].filter(\.1)
+    let options = [("dry_run", isDryRun), ("force", isForced), ("staged", isStaged), ("rollback", isRollback)].filter(
+      \.1)
     return options.isEmpty ? "" : "?" + options.map { name, _ in "\(name)=true" }.joined(separator: "&")
   }
 }

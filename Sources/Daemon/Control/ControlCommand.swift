@@ -65,7 +65,7 @@ extension ControlCommand {
     return .drain(request)
   }
 
-  /// Parses `dry_run=true&force=true&staged=true`. Each option may be missing.
+  /// Parses `dry_run=true&force=true&staged=true&rollback=true`. Each option may be missing.
   static func reload(query: Substring) throws(ControlFailure) -> ControlCommand {
     var request = ReloadRequest()
     for option in query.split(separator: "&") {
@@ -73,6 +73,7 @@ extension ControlCommand {
       case "dry_run=true": request.isDryRun = true
       case "force=true": request.isForced = true
       case "staged=true": request.isStaged = true
+      case "rollback=true": request.isRollback = true
       default: throw ControlFailure("\(option.prefix(maxQuoted)): unknown option (use dry_run=true or force=true)")
       }
     }

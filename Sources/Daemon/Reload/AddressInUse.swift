@@ -8,6 +8,8 @@ struct AddressInUse {
   struct Finding {
     let address: IPAddress
     let refusal: String
+    /// False for a standby's static address.
+    var isOnUnknownHost: Bool = false
   }
 
   /// The new addresses that this host has as static ones, although another node will hold them.
@@ -50,7 +52,7 @@ struct AddressInUse {
     return Finding(
       address: address,
       refusal: "\(conflict.virtualRouter): another host (\(conflict.host) on \(conflict.interface)) already has "
-        + "\(address) (correct the address, or remove it from that host)")
+        + "\(address) (correct the address, or remove it from that host)", isOnUnknownHost: true)
   }
 
   private static func refusal(of address: IPAddress, in router: String, onStandby node: String) -> String {

@@ -84,7 +84,8 @@ final class Reloader {
     if request.isDryRun { return try await dryRun(request) }
     do throws(ControlFailure) {
       let loaded = try await source.load()
-      let (plan, addressesInUse) = try await trial(of: loaded, request)
+      let (plan, findings) = try await trial(of: loaded, request)
+      let addressesInUse: Set<IPAddress> = Set(findings.map(\.address))
       guard plan.verdict != .refused else {
         disk.recordRefusal(of: loaded.cluster)
         refusedAddresses.remember(addressesInUse)
@@ -94,7 +95,8 @@ final class Reloader {
       }
       lastRejection = nil
       let message = (plan.changes + plan.checks.map(\.text)).joined(separator: "; ")
-      apply(loaded)
+      let withheld: [AddressInUse.Finding] = request.isRollback ? findings.filter(\.isOnUnknownHost) : []
+      apply(loaded, withholding: Set(withheld.map(\.address)))
       if !addressesInUse.isEmpty { driver.submit(.cede(addressesInUse)) }
       context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
       await driver.waitForKernel()
@@ -148,11 +150,11 @@ final class Reloader {
     return ControlConfirmation("a reload would change nothing", plan: plan)
   }
 
-  /// Runs the file's new checks, and works out what it would do. ``apply(_:)`` or ``endTrial()`` must follow.
+  /// Runs the file's new checks, and works out what it would do. ``apply(_:withholding:)`` or ``endTrial()`` must follow.
   ///
   /// - Throws: If the running daemon cannot apply the file, even by force.
   private nonisolated(nonsending) func trial(of loaded: LoadedConfiguration, _ request: ReloadRequest)
-    async throws(ControlFailure) -> (plan: ReloadPlan, addressesInUse: Set<IPAddress>)
+    async throws(ControlFailure) -> (plan: ReloadPlan, findings: [AddressInUse.Finding])
   {
     let file = loaded.cluster
     try requireHelpers(for: file)
@@ -186,7 +188,7 @@ final class Reloader {
     let hasExcusedFailure = plan.refusals.isEmpty && plan.checks.contains { !$0.passes }
     if hasExcusedFailure { plan.refusals = moves.filter(\.isLoss).map(\.description) }
     plan.verdict = plan.refusals.isEmpty || request.isForced ? .accepted : .refused
-    return (plan, Set(findings.map(\.address)))
+    return (plan, findings)
   }
 
   private nonisolated(nonsending) func findAddressesInUse(in file: ClusterConfiguration) async -> [AddressInUse.Finding]
@@ -248,11 +250,11 @@ final class Reloader {
     context.reporter.publish(.configuration, "\(message) \(ProgramOutput.quoted(reason))")
   }
 
-  private func apply(_ loaded: LoadedConfiguration) {
+  private func apply(_ loaded: LoadedConfiguration, withholding addresses: Set<IPAddress>) {
     context.use(loaded)
     accepted = loaded
     disk.recordReload(of: loaded)
-    context.withheldAddresses = []
+    context.withheldAddresses = addresses
     refusedAddresses.remember([])
     reconfigure()
     alerts.applyConfiguration()

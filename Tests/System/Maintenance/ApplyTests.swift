@@ -115,6 +115,27 @@ struct ApplyTests {
     }
   }
 
+  @Test("A rollback does not take an address that was left out because another host has it")
+  func rollbackToRefusedAddress() async throws {
+    try await withCluster { cluster in
+      try cluster.testbed.client.perform("ip address add 10.0.10.77/24 dev eth0")
+      let refused = Self.old.replacing("/24\"", with: "/24\", 10.0.10.77/24")
+      try cluster["n1"].write(refused, toRun: "rehearsal/vipd.yaml")
+      #expect(try cluster.vipctl("reload", on: "n1").status == .exited(1))
+      try await cluster.stop("n1")
+      try cluster.start("n1", running: .vipd(file: refused))
+      try await cluster.awaitStatus(on: "n1", saying: "leaves out 10.0.10.77")
+
+      let run = try await startHeldRun(at: "n1", in: cluster)
+      run.send(SIGTERM)
+      let result = run.result()
+      try cluster["n1"].perform("rm /run/hold")
+      #expect(result.output.contains("n1 has the old file"), "\(result)")
+      #expect(try cluster.vipctl("status", on: "n1").output.contains("leaves out 10.0.10.77"))
+      #expect(!cluster["n1"].holds("10.0.10.77"))
+    }
+  }
+
   @Test("The holder is removed only if a node that stays can take over")
   func removedHolder() async throws {
     try await withCluster { cluster in

@@ -148,13 +148,13 @@ final class ApplyAgent {
     try files.restore()
     guard let old = before.daemon, let now = try await observe().daemon else { return }
     guard now.digest != old.digest || now.keyFingerprint != old.keyFingerprint || before.isFileInEffect else { return }
-    if before.isFileInEffect { return try await reloadByForce() }
+    if before.isFileInEffect { return try await reloadOldFile() }
     guard let running = change?.runningFile, ClusterFile.digest(of: running) == old.digest else {
       throw CommandFailure("no node has a copy of the file that it ran")
     }
     try await files.install(running)
     do {
-      try await reloadByForce()
+      try await reloadOldFile()
     } catch {
       try files.restore()
       throw error
@@ -162,5 +162,7 @@ final class ApplyAgent {
     try files.restore()
   }
 
-  private func reloadByForce() async throws { _ = try await client.reload(ReloadRequest(isForced: true)) }
+  private func reloadOldFile() async throws {
+    _ = try await client.reload(ReloadRequest(isForced: true, isRollback: true))
+  }
 }
