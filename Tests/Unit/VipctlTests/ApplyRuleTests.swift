@@ -1,6 +1,7 @@
 import Configuration
 import Glibc
 import Simulator
+import Status
 import Testing
 
 @testable import ControlTool
@@ -135,6 +136,26 @@ struct ApplyRuleTests {
     broken.daemon?.routers[0].fault = isForced ? nil : "unhealthy"
     var rollout = rollout(of: [ApplyNode("n1", before: broken, under: file)], isForced: isForced)
     #expect(play(&rollout, change: { $1.routers[0].fault = "unhealthy" }).last == .commit(on: "n1"))
+  }
+
+  @Test(
+    "An earlier fault excuses only one that is no worse",
+    arguments: [
+      (.inDoubt, .inDoubt, true), (.inDoubt, .unreachable, false), (.starting, .unreachable, false),
+      (.unhealthy, .notHeld, false), (.notHeld, .unhealthy, true), (.unreachable, .inDoubt, true),
+    ] as [(AddressSummary.State, AddressSummary.State, Bool)])
+  func worseFault(before: AddressSummary.State, after: AddressSummary.State, commits: Bool) throws {
+    var host = Self.host(1)
+    host.daemon?.routers[0].fault = before.rawValue
+    host.daemon?.routers[0].state = before
+    var rollout = rollout(of: [ApplyNode("n1", before: host, under: try Self.file([1, 2, 3]))])
+    let steps = play(
+      &rollout,
+      change: { _, daemon in
+        daemon.routers[0].fault = after.rawValue
+        daemon.routers[0].state = after
+      })
+    #expect(steps.last == (commits ? .commit(on: "n1") : .restore(on: "n1")))
   }
 
   @Test("Nothing is committed before the probes have run again, or while a removed node holds an address")

@@ -14,6 +14,8 @@ struct DaemonState: Codable, Sendable {
     var fault: String?
     /// Whether that fault is that no node reaches the addresses.
     var isUnreachable: Bool = false
+    /// How bad that fault is. Addresses that no node reaches are unreachable here, even if `verify` has never succeeded.
+    var state: AddressSummary.State = .held
     /// Whether the holder is new, or its hooks still run.
     var isInTransition: Bool = false
     /// Whether this node is fit to hold the addresses.
@@ -71,9 +73,11 @@ extension DaemonState.Router {
     isInTransition = address.areHooksUnfinished || awaitsProbes
     guard address.state < .held else { return }
     fault = "\(address.affectedTitle) is \(address.stateInWords)"
+    state = address.state
     guard let view = address.outsideView, view.state?.isFailure == true else { return }
     fault = "`verify` fails for \(address.affectedTitle): \(view.sentence)"
     isUnreachable = !view.hasResponse
+    if isUnreachable { state = min(state, .unreachable) }
   }
 }
 
