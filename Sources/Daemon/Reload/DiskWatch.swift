@@ -17,7 +17,7 @@ final class DiskWatch {
   private(set) var isUnchanged: Bool = true
 
   private var accepted: LoadedConfiguration
-  /// What the last reload has tried and refused.
+  /// The file that was on disk at the last trial, if that has refused it.
   private var refused: ClusterConfiguration?
   private var state: ClusterSource.DiskState = .unchanged
   private var isRequested: Bool = false
@@ -48,8 +48,8 @@ final class DiskWatch {
     restartObstacle = nil
   }
 
-  func recordRefusal(of file: ClusterConfiguration) {
-    refused = file
+  func recordTrial(of file: ClusterConfiguration, isRefused: Bool) {
+    refused = isRefused ? file : nil
   }
 
   func recordRejection() {

@@ -85,10 +85,8 @@ final class Reloader {
     do throws(ControlFailure) {
       let loaded = try await source.load()
       let (plan, findings) = try await trial(of: loaded, request)
-      let addressesInUse: Set<IPAddress> = Set(findings.map(\.address))
       guard plan.verdict != .refused else {
-        disk.recordRefusal(of: loaded.cluster)
-        refusedAddresses.remember(addressesInUse)
+        remember(plan, findings, ofFileOnDisk: loaded.cluster)
         let cure = "correct that before vipd restarts, and reload again (`vipctl reload --force` applies it anyway)"
         let causes = plan.refusals.joined(separator: "; ")
         throw ControlFailure("\(source.path) is not applied: \(causes); \(cure)", plan: plan)
@@ -97,7 +95,7 @@ final class Reloader {
       let message = (plan.changes + plan.checks.map(\.text)).joined(separator: "; ")
       let withheld: [AddressInUse.Finding] = request.isRollback ? findings.filter(\.isOnUnknownHost) : []
       apply(loaded, withholding: Set(withheld.map(\.address)))
-      if !addressesInUse.isEmpty { driver.submit(.cede(addressesInUse)) }
+      if !findings.isEmpty { driver.submit(.cede(Set(findings.map(\.address)))) }
       context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
       await driver.waitForKernel()
       return ControlConfirmation(message, plan: plan)
@@ -136,11 +134,13 @@ final class Reloader {
     -> ControlConfirmation
   {
     defer { endTrial() }
-    if case .unreadable(let problems) = await source.diskState(since: accepted) {
+    let onDisk: ClusterSource.DiskState = await source.diskState(since: accepted)
+    if case .unreadable(let problems) = onDisk {
       throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
     }
     let loaded = try await source.load(isStaged: request.isStaged)
-    let plan = try await trial(of: loaded, request).plan
+    let (plan, findings) = try await trial(of: loaded, request)
+    if onDisk == .edited(loaded.cluster) { remember(plan, findings, ofFileOnDisk: loaded.cluster) }
     guard plan.verdict == .unchanged else {
       let isSameFile: Bool = loaded.digest == digest
       let subject: String = isSameFile && context.withheldAddresses.isEmpty ? "a key or a password" : source.path
@@ -148,6 +148,13 @@ final class Reloader {
       throw ControlFailure("\(subject) was changed, and has not been reloaded (\(outlook))", plan: plan)
     }
     return ControlConfirmation("a reload would change nothing", plan: plan)
+  }
+
+  /// Keeps the result of a trial for `drain`, `wait`, and the next vipd, which would use that file.
+  private func remember(_ plan: ReloadPlan, _ findings: [AddressInUse.Finding], ofFileOnDisk file: ClusterConfiguration)
+  {
+    disk.recordTrial(of: file, isRefused: !plan.refusals.isEmpty)
+    refusedAddresses.remember(Set(findings.map(\.address)))
   }
 
   /// Runs the file's new checks, and works out what it would do. ``apply(_:withholding:)`` or ``endTrial()`` must follow.

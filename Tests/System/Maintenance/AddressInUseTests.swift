@@ -88,6 +88,25 @@ struct AddressInUseTests {
     }
   }
 
+  @Test("A dry run's verdict on the file on disk counts for a drain and for the next start")
+  func dryRun() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2), services: false) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster.testbed.client.perform("ip address add 10.0.10.77/24 dev eth0")
+      try cluster.write(ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.77/24"]))
+      for node in ["n1", "n2"] {
+        #expect(try cluster.vipctl("reload", "--dry-run", on: node).output.contains("a reload would refuse it"))
+        #expect(try cluster.vipctl("drain", on: node).output.contains("a reload refuses"))
+      }
+      try await cluster.restart("n1")
+      try await cluster.awaitStatus(on: "n1", saying: "leaves out 10.0.10.77")
+
+      try cluster.testbed.client.perform("ip address del 10.0.10.77/24 dev eth0")
+      #expect(try cluster.vipctl("reload", "--dry-run", on: "n2").output.contains("`vipctl reload` would apply it"))
+      try cluster.command("drain", on: "n2")
+    }
+  }
+
   @Test(
     "A standby's static address is refused; after --force, it moves to the holder",
     arguments: ["10.0.10.40/24", "fd10::40/64"])
