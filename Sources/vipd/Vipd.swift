@@ -53,7 +53,7 @@ struct Vipd: ParsableCommand {
 
   func run() throws {
     if sendClusterFile { return try PrivateClusterFile.send() }
-    let source = ClusterSource(file: config)
+    let source = ClusterSource(file: config, namesSocket: control == nil)
     if let helper { throw ExitCode(Helper.main(helper, source: source)) }
     let daemon = Daemon(source, node: node, control: control, logLevel: logLevel)
     throw ExitCode(daemon.run())

@@ -13,9 +13,12 @@ public struct ClusterSource: Sendable {
   private let privateFile: PrivateClusterFile = PrivateClusterFile()
   /// Whether vipd was started as root. The next vipd can then open files that this one no longer can.
   private let startsAsRoot = geteuid() == 0
+  /// Whether vipd uses the file's `control.socket`, because its command line names none.
+  private let namesSocket: Bool
 
-  public init(file: String, keyPaths: [String] = KeyLocation.paths) {
+  public init(file: String, keyPaths: [String] = KeyLocation.paths, namesSocket: Bool = true) {
     path = file
+    self.namesSocket = namesSocket
     keyFile = KeyFile(paths: keyPaths, startsAsRoot: startsAsRoot)
   }
 
@@ -60,11 +63,19 @@ public struct ClusterSource: Sendable {
     try await WorkerThread.reader.run { () throws(ControlFailure) in
       let source = isStaged ? try staged() : self
       do throws(LoadFailure) {
-        return try LoadedConfiguration(source)
+        return try source.loadForNextStart()
       } catch {
         throw ControlFailure(error.description)
       }
     }
+  }
+
+  /// Also throws if the next vipd could not create its control socket. This one keeps the socket that it has. May block.
+  private func loadForNextStart() throws(LoadFailure) -> LoadedConfiguration {
+    let loaded: LoadedConfiguration = try LoadedConfiguration(self)
+    let control: ClusterConfiguration.Control = loaded.cluster.control
+    guard namesSocket, let obstacle = control.obstacleToSocket else { return loaded }
+    throw LoadFailure("\(path): \(obstacle) (\(control.socketAdvice))")
   }
 
   /// How the files on disk differ from those that vipd has loaded.
@@ -90,7 +101,7 @@ public struct ClusterSource: Sendable {
       }
       guard present != accepted.contents else { return stateOfKeys(in: accepted) }
       do throws(LoadFailure) {
-        return .edited(try LoadedConfiguration(self).cluster)
+        return .edited(try loadForNextStart().cluster)
       } catch {
         guard mayPassAtStart(error), let cluster = parse(present).configuration else { return .invalid }
         return .edited(cluster)

@@ -73,6 +73,31 @@ import Testing
     await harness.end()
   }
 
+  @Test(
+    "A control socket that the next vipd could not create stops a reload and a drain, unless --control replaces it",
+    arguments: [
+      ("/nonexistent/a/vipd.sock", true, true), ("/nonexistent/a/vipd.sock", false, false),
+      ("/new/vipd.sock", true, false),
+    ])
+  func socketDirectory(socket: String, namesSocket: Bool, isRejected: Bool) async throws {
+    let key = "\(Repository.root)/Tests/Unit/DaemonTests/example-key"
+    let harness = try Harness(
+      Harness.clusterFile(),
+      adjust: { setup in
+        setup.source = ClusterSource(
+          file: setup.source.path, keyPaths: [key], namesSocket: namesSocket)
+      })
+    let node = harness.runningNode
+    try await harness.becomesActive()
+    Harness.write(Harness.clusterFile(more: "control: {socket: \(socket)}"), to: harness.file)
+    await node.checkForEdits()
+    #expect(await (node.status().configuration.restartObstacle != nil) == isRejected)
+    _ = try? await node.execute(.reload(ReloadRequest()))
+    let rejection = await node.status().configuration.rejected
+    #expect(isRejected ? rejection?.contains("cannot create the directory") == true : rejection == nil)
+    await harness.end()
+  }
+
   @Test("A deleted file is a warning, and stops an upgrade, until it is restored")
   func deletion() async throws {
     let clusterKey = "/tmp/vipd-key-\(UInt64.random(in: 0 ... .max))"

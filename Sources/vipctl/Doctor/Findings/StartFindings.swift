@@ -36,16 +36,13 @@ public struct StartFindings {
     return [unreadable ?? helpers.untrustedFile, socketDirectory].compactMap(\.self) + keys
   }
 
-  /// An error if vipd could not create the directory of its control socket. It creates only the last level.
+  /// An error if vipd could not create the directory of its control socket.
   private var socketDirectory: Problem? {
     let socket: String = configuration.control.socket
     guard unit.argument(of: "--control") == nil, !unit.mayCreateDirectory(for: socket),
-      let parent = socket.directoryPrefix, let above = String(parent.dropLast()).directoryPrefix,
-      access(parent, F_OK) != 0, errno == ENOTDIR || access(above, F_OK) != 0 && errno != EACCES
+      let obstacle = configuration.control.obstacleToSocket
     else { return nil }
-    return failure(
-      .clusterFile, socket, seen: "vipd cannot create the directory of control.socket: \(systemError(errno))",
-      advice: "choose a path in /run/vipd, or create \(parent) at each boot")
+    return failure(.clusterFile, socket, seen: obstacle, advice: configuration.control.socketAdvice)
   }
 
   /// An error if the user vipd cannot read a cluster file. A vipd that starts as root needs that only for a reload.
