@@ -17,8 +17,10 @@ struct AddressSummaryTests {
 
   @Test("Each kind of successor round-trips through its keys", arguments: rows)
   func roundTrip(successor: SuccessorStatus, keys: String) throws {
+    let outlook = #""outlook":{"next_on_probation":false,"peers":["n2"]}"#
+    let fields = keys.replacing(#""pinned""#, with: outlook + #","pinned""#)
     let json = """
-      {"addresses":["10.0.0.9"],"holders":["n1"],"moves_last_hour":2,\(keys),\
+      {"addresses":["10.0.0.9"],"holders":["n1"],"moves_last_hour":2,\(fields),\
       "since_seconds":null,"state":"held","virtual_router":"web"}
       """
     let summary = try JSON.decode(AddressSummary.self, from: json.utf8)

@@ -73,7 +73,7 @@ struct StandbyWatchTests {
     for (second, kind) in kinds.enumerated() {
       _ = log.add(HistoryEntry(time: Duration.seconds(second).timestamp(), virtualRouter: "r", kind: kind, cause: ""))
     }
-    #expect(log.moves.count == 2 && log.record.standbyChanges?.count == 250)
+    #expect(log.moves.count == 2 && log.record.standbyChanges.count == 250)
   }
 
   @Test("A report carries them apart from the moves, which are all that version 0.11 reads")

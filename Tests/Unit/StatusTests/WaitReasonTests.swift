@@ -10,7 +10,7 @@ struct WaitReasonTests {
   struct Facts {
     var local: LocalState = swarm1()
     var reports: [String: ClusterView.KnownReport] = ["swarm2": report(priority: 150), "swarm3": report(priority: 100)]
-    var outlook: AddressSummary.Outlook? = .init(peers: ["swarm2", "swarm3"], isSuccessorOnProbation: false)
+    var outlook: AddressSummary.Outlook = .init(peers: ["swarm2", "swarm3"], isSuccessorOnProbation: false)
     var drain: DrainStatus?
     var trackers: [TrackerStatus] = []
     /// For how long the command has run.
@@ -122,8 +122,8 @@ struct WaitReasonTests {
     Row("a hook runs", [.unfinishedHooks]) { $0.local.elections[0].areHooksUnfinished = true },
     Row("this node's service is down", [.ownFault("db fails")]) { $0.failOwnCheck(isPrimaryCheck: false) },
     Row("this node is a replica", []) { $0.failOwnCheck(isPrimaryCheck: true) },
-    Row("a failback is pending", [.failback(to: "swarm3")]) { $0.outlook?.failback = "swarm3" },
-    Row("the successor is on probation", [.probation(of: "swarm2")]) { $0.outlook?.isSuccessorOnProbation = true },
+    Row("a failback is pending", [.failback(to: "swarm3")]) { $0.outlook.failback = "swarm3" },
+    Row("the successor is on probation", [.probation(of: "swarm2")]) { $0.outlook.isSuccessorOnProbation = true },
     Row("verify has no result", [.unverified]) { $0.verify(.unknown) },
     Row("verify fails", [.notServed(.unreachable)]) { $0.verify(.unreachable) },
     Row("verify succeeds", []) { $0.verify(.reachable) },
@@ -193,7 +193,7 @@ struct WaitReasonTests {
       $0.local.peers = []
       $0.local.nodeNames = ["swarm1"]
       $0.local.report.roles[0].reachability = Reachability()
-      $0.outlook?.peers = []
+      $0.outlook.peers = []
     },
     Row("the other hosts run no vipd", [.noStandby(.unknown(reason: silence))]) { $0.silencePeers(.hostOnly) },
     Row("they run keepalived", []) { $0.silencePeers(.hostOnly, plainNodes: ["swarm2"]) },

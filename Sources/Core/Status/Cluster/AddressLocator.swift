@@ -41,9 +41,9 @@ struct AddressLocator {
     let since = members.first { $0.node == holders.first && $0.state == .active }?.since
     let holderRole = holders.first.flatMap { cluster.member($0, in: router)?.role }
     let successor = successorStatus(holders: holders)
-    var outlook: AddressSummary.Outlook? = election.outlook
-    outlook?.isOwnPortClosed = closedStandbys.contains { $0.node == cluster.local.name }
-    outlook?.nodeWithoutRoute = nodeWithoutRoute(successor: successor.node)
+    var outlook: AddressSummary.Outlook = election.outlook
+    outlook.isOwnPortClosed = closedStandbys.contains { $0.node == cluster.local.name }
+    outlook.nodeWithoutRoute = nodeWithoutRoute(successor: successor.node)
     return AddressSummary(
       virtualRouter: router, addresses: shownAddresses, holders: holders, since: since,
       successor: successor, state: .unknown, checks: holderRole?.checks,

@@ -152,11 +152,11 @@ public struct AddressSummary: Sendable, Hashable {
   /// What the election knows about the next move, besides the successor.
   public struct Outlook: Codable, Sendable, Hashable {
     /// The other nodes of the virtual router.
-    public var peers: [String]
+    public var peers: [String] = []
     /// The node that takes the addresses back now, or after its failback delay; nil if no failback is pending.
     public var failback: String?
     /// Whether the successor has not been healthy for its failback delay yet, or its switch port may still block.
-    public var isSuccessorOnProbation: Bool
+    public var isSuccessorOnProbation: Bool = false
     /// Whether this node is a healthy standby to whose port no node can connect.
     @OmittedIfFalse var isOwnPortClosed: Bool = false
     /// This node, the successor, or the holder, if it has lost a default route that its counterpart has not.
@@ -191,7 +191,7 @@ public struct AddressSummary: Sendable, Hashable {
   public var areHooksUnfinished: Bool = false
   /// Whether the successor's port is closed now. Only the headline needs this, so the JSON lacks it.
   var isSuccessorClosed = false
-  public var outlook: Outlook?
+  public var outlook: Outlook = Outlook()
 
   /// The successor's name; nil if no particular node is known to be next.
   public var next: String? { successor.node }

@@ -139,7 +139,7 @@ extension NodeStatus {
   }
 
   private func waitReason(for address: AddressSummary, plainNodes: [String]) -> WaitReason? {
-    guard let outlook = address.outlook else { return .oldVersion }
+    let outlook: AddressSummary.Outlook = address.outlook
     // A plain holder sends no report, so its advertisements are all the evidence that there can be.
     let hasPlainHolder = address.state == .unknown && address.holders.contains(where: plainNodes.contains)
     guard address.holders.count == 1, address.state >= .held || hasPlainHolder else { return .notServed(address.state) }

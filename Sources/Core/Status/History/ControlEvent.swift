@@ -77,8 +77,8 @@ public struct TransitionRecord: Codable, Sendable, Hashable {
   public var moves: [HistoryEntry] = []
   /// Changes in a holder's health, split brains, and the outages that `verify` has measured; the oldest first.
   public var outages: [HistoryEntry] = []
-  /// When addresses lost and regained their ready standby, the oldest first; nil from version 0.11.
-  public var standbyChanges: [HistoryEntry]?
+  /// When addresses lost and regained their ready standby, the oldest first.
+  public var standbyChanges: [HistoryEntry] = []
 
   enum CodingKeys: String, CodingKey {
     case transitions, others, moves, outages

@@ -50,7 +50,7 @@ struct StandbyWatch: Sendable {
     let recorded = history.latestByRouter
     var due: [(address: AddressSummary, time: Duration)] = []
     isCounting = false
-    for address in addresses where address.outlook?.peers.isEmpty == false {
+    for address in addresses where !address.outlook.peers.isEmpty {
       let name = address.virtualRouter
       var seen = earlier[name] ?? Observation(isReady: address.isReady, since: now, wasEverReady: address.isReady)
       if seen.isReady != address.isReady { seen.flip(at: now) }

@@ -17,7 +17,7 @@ extension AddressSummary: Codable {
     var isPinned: Bool
     var movesLastHour: Int
     @OmittedIfFalse var areHooksUnfinished: Bool = false
-    var outlook: Outlook?
+    var outlook: Outlook
 
     enum CodingKeys: String, CodingKey {
       case addresses, holders, next, reason, state, checks, outlook

@@ -47,7 +47,7 @@ struct ElectionState: Sendable {
   var holders: [String]
   /// The successor that the holder has named; nil if there is none.
   var successor: String?
-  var outlook: AddressSummary.Outlook?
+  var outlook: AddressSummary.Outlook = AddressSummary.Outlook()
   /// The roles in the live members' hellos, by name.
   var memberRoles: [String: MemberRole] = [:]
   /// Whether this node stays out of the election because its host has no network for the virtual router.

@@ -41,19 +41,18 @@ struct HistoryCommand: AsyncParsableCommand {
     let record = try await daemon.client.history()
     let status = try await daemon.client.status()
     let begin = since?.timestamp ?? ""
-    let standbyChanges = record.standbyChanges ?? []
     if details {
       let transitions = (record.transitions + record.others).filter { $0.time >= begin }.sorted { $0.time < $1.time }
       for event in transitions.suffix(limit ?? transitions.count) {
         Terminal.write(try event.line(asJSON: json, color.style))
       }
     } else {
-      let entries = record.moves + record.outages + standbyChanges
+      let entries = record.moves + record.outages + record.standbyChanges
       let moves = entries.filter { $0.time >= begin }.sorted { $0.time < $1.time }
       let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
       Terminal.write(json ? try page.json : page.text(width: Terminal.outputWidth, color.style))
       // Without this, an empty page would suggest that there was a standby all the time.
-      let earlier = standbyChanges.filter { $0.time < begin }.latestByRouter
+      let earlier = record.standbyChanges.filter { $0.time < begin }.latestByRouter
       let losses = status.summary.addresses.compactMap { earlier[$0.virtualRouter] }.filter { $0.hasStandby == false }
       if since != nil, moves.isEmpty, losses.isEmpty, !json {
         Terminal.report("no move, no outage, and no loss of a standby is recorded since then")

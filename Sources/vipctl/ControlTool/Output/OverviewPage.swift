@@ -49,7 +49,7 @@ struct OverviewPage {
   /// The pending failbacks to other nodes. ``reasonsToWait`` has those to this node.
   private var failbacks: String {
     let facts = status.summary.addresses.compactMap { address -> (String, String)? in
-      guard let node = address.outlook?.failback, node != status.node else { return nil }
+      guard let node = address.outlook.failback, node != status.node else { return nil }
       return (address.title, node)
     }
     return paragraphs(facts) { addresses, node in "\(addresses): a failback to \(node) is pending" }
