@@ -4,7 +4,7 @@ import Testing
 import TextOutput
 
 /// `vipctl apply` as an admin uses it: with the package, systemd, sshd, sudo, and a key in an agent.
-@Suite("Applying a file on booted hosts", .secondTier, .failsOnCrashes)
+@Suite("Applying a file on booted hosts", .secondTier, .runsClustersFirst)
 struct BootedApplyTests {
   private static let path: String = "/etc/vipd/vipd.yaml"
 

@@ -13,9 +13,9 @@ import TextOutput
 
 @testable import ClusterSupport
 
-/// One test runs at a time. Where the kernel limits the real-time share of control groups, each booted host reserves a
-/// tenth of it, so all suites together can boot at most ten hosts at once.
-@Suite("Booted hosts with the package", .secondTier, .failsOnCrashes, .serialized)
+/// Where the kernel limits the real-time share of control groups, each booted host reserves a tenth of it. So a test
+/// boots at most three hosts, and `Tests/run integration` runs three tests of this group at a time.
+@Suite("Booted hosts with the package", .secondTier, .runsClusters)
 struct BootedHostsTests {
   private static let address = "10.0.10.39"
   private static let file = """

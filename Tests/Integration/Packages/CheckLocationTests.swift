@@ -7,7 +7,7 @@ import Testing
 /// The `location` of "Check past a login" in guides/HealthChecks.md, as it is printed there, with Debian's nginx and PHP.
 ///
 /// One test runs at a time, because only a few hosts can be booted together: see `BootedHostsTests`.
-@Suite("The guide's location for nginx", .secondTier, .failsOnCrashes, .serialized)
+@Suite("The guide's location for nginx", .secondTier, .runsClusters)
 struct CheckLocationTests {
   enum Application: CaseIterable {
     case proxied, php

@@ -7,7 +7,7 @@ import Testbed
 import Testing
 
 /// The firewall steps of the installation guide, with the real ufw, firewalld, and nftables on a booted standby.
-@Suite("The documented firewall steps", .secondTier, .failsOnCrashes)
+@Suite("The documented firewall steps", .secondTier, .runsClusters)
 struct FirewallStepsTests {
   private struct Firewall {
     /// The program in the guide's commands.

@@ -6,7 +6,7 @@ import Testing
 import TextOutput
 
 /// The contents of the packages, and the results of lintian and similar tools.
-@Suite("Packages", .secondTier)
+@Suite("Packages", .secondTier, .runsClusters)
 struct PackageContentsTests {
   private static let image = "\(Repository.root)/.build/image/files.tar"
 

@@ -5,7 +5,7 @@ import Testing
 import TextOutput
 
 /// The Ansible playbook of the examples, on two booted hosts.
-@Suite("The Ansible playbook", .secondTier, .failsOnCrashes)
+@Suite("The Ansible playbook", .secondTier, .runsClustersFirst)
 struct PlaybookTests {
   private static func file(addresses: String) -> String {
     """

@@ -10,7 +10,7 @@ import TextOutput
 ///
 /// Swift's images cannot be downloaded here, and a build in them takes ten minutes. So the base image is busybox, and
 /// the scripts that the Dockerfile runs copy what `Tests/run integration` has made with the real ones.
-@Suite("Releases", .secondTier, .failsOnCrashes)
+@Suite("Releases", .secondTier, .runsClusters)
 struct ReleaseTests {
   /// A copy of the repository's build files, and base images with and without apt.
   private static let setUp = """

@@ -5,7 +5,6 @@ import Testing
 
 @testable import ClusterSupport
 
-/// These tests belong to that suite, because only a few hosts can be booted at once.
 extension BootedHostsTests {
   /// For each tracker: a shell's condition that is false at first, and the command that makes it true.
   private static let conditions: [(name: String, condition: String, change: String)] = [

@@ -51,7 +51,6 @@ private struct ScriptRow {
   }
 }
 
-/// This test belongs to that suite, because only a few hosts can be booted at once.
 extension BootedHostsTests {
   private static let privilegeHint = "works in your shell, use a built-in check, or give it `user` or `root: true`"
 

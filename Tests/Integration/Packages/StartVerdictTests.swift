@@ -29,7 +29,6 @@ private struct SetUp {
   }
 }
 
-/// These tests belong to that suite, because only a few hosts can be booted at once.
 extension BootedHostsTests {
   private static let workingInstallation = """
     unit() { printf '%s\\n' '[Service]' "$@" >/etc/systemd/system/vipd.service.d/own.conf; }

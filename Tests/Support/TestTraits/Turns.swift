@@ -19,7 +19,7 @@ extension Trait where Self == RunsClusters {
   /// includes ``FailsOnCrashes``.
   public static var runsClusters: Self { RunsClusters(isFirstInLine: false) }
 
-  /// The same for a serialized suite. Its tests get the next free slot, or the suite would run alone at the end.
+  /// The same for a serialized or long suite. Its tests get the next free slot, or the suite would run alone at the end.
   public static var runsClustersFirst: Self { RunsClusters(isFirstInLine: true) }
 }
 
