@@ -38,7 +38,9 @@ struct ShellScriptTests {
 
   @Test(".ci/check ignores a user's own files, and says what it skips without git")
   func untidyClone() async throws {
-    let copy = "mkdir /run/clone; cp -r .ci .github * /run/clone; cd /run/clone"
+    // Without Swift, the check does not lint all sources again.
+    let withoutSwift = "mkdir /run/bin; ln -s /bin/false /run/bin/swift; export PATH=/run/bin:$PATH"
+    let copy = "\(withoutSwift); mkdir /run/clone; cp -r .ci .github * /run/clone; cd /run/clone"
     let tracked = "touch tracked; git init --quiet; git add ."
     let untidy = try await run("\(copy); \(tracked); touch my.log Tests/my.log; bash .ci/check")
     #expect(untidy.contains("tracked: nothing else") && !untidy.contains(/my\.log|new folder|skipped/), "\(untidy)")
