@@ -158,6 +158,15 @@ struct ApplyRuleTests {
     #expect(steps.last == (commits ? .commit(on: "n1") : .restore(on: "n1")))
   }
 
+  @Test("An earlier fault does not excuse the loss of an address that answered", arguments: [true, false])
+  func lostAnswers(wasReached: Bool) {
+    var before = DaemonState.Router(name: "web", addresses: [], holders: ["n1"], fault: "a check", state: .unhealthy)
+    var after = before
+    before.isReached = wasReached
+    after.isUnreachable = true
+    #expect(Settling.obstacle(in: [after], before: [before])?.weight == (wasReached ? .unreachable : nil))
+  }
+
   @Test("Nothing is committed before the probes have run again, or while a removed node holds an address")
   func evidence() throws {
     var rollout = rollout(of: try Self.nodes(under: Self.file([1, 2, 3])))

@@ -14,12 +14,20 @@ struct DaemonState: Codable, Sendable {
     var fault: String?
     /// Whether that fault is that no node reaches the addresses.
     var isUnreachable: Bool = false
-    /// How bad that fault is. Addresses that no node reaches are unreachable here, even if `verify` has never succeeded.
+    /// How bad that fault is.
     var state: AddressSummary.State = .held
+    /// Whether some node reaches the addresses in spite of it.
+    var isReached: Bool = false
     /// Whether the holder is new, or its hooks still run.
     var isInTransition: Bool = false
     /// Whether this node is fit to hold the addresses.
     var isFitHere: Bool = true
+
+    /// Whether this earlier view has a fault that is at least as bad as that of a later one.
+    func excuses(_ later: Router) -> Bool {
+      let hasBecomeUnreachable: Bool = isReached && later.isUnreachable
+      return fault != nil && state <= later.state && !hasBecomeUnreachable
+    }
 
     /// A change may rename a virtual router, or replace its addresses.
     func isSame(asNamed other: String, with others: [String]) -> Bool {
@@ -74,10 +82,10 @@ extension DaemonState.Router {
     guard address.state < .held else { return }
     fault = "\(address.affectedTitle) is \(address.stateInWords)"
     state = address.state
+    isReached = address.outsideView?.hasResponse == true
     guard let view = address.outsideView, view.state?.isFailure == true else { return }
     fault = "`verify` fails for \(address.affectedTitle): \(view.sentence)"
     isUnreachable = !view.hasResponse
-    if isUnreachable { state = min(state, .unreachable) }
   }
 }
 

@@ -54,7 +54,7 @@ enum Settling {
     let obstacles: [Obstacle] = views.compactMap { view in
       guard let fault = view.fault else { return nil }
       let earlier: [DaemonState.Router] = before.filter { $0.isSame(asNamed: view.name, with: view.addresses) }
-      if earlier.contains(where: { $0.fault != nil && $0.state <= view.state }) { return nil }
+      if earlier.contains(where: { $0.excuses(view) }) { return nil }
       // After a move, the service may need a while.
       let isClear: Bool =
         view.isUnreachable && !view.isInTransition && earlier.allSatisfy { $0.holders == view.holders }
