@@ -115,6 +115,21 @@ struct ApplyTests {
     }
   }
 
+  @Test("A refused edit that a rollback puts back on disk still stops a drain")
+  func rollbackToRefusedEdit() async throws {
+    try await withCluster { cluster in
+      try cluster["n3"].write(
+        Self.old.replacing("track: []", with: "track: [app]") + "trackers: {app: {script: [/bin/false]}}\n",
+        toRun: "rehearsal/vipd.yaml")
+      #expect(try cluster.vipctl("reload", on: "n3").status == .exited(1))
+      let run = try await startHeldRun(at: "n3", in: cluster)
+      run.send(SIGTERM)
+      #expect(run.result().output.contains("n3 runs the old file, but has another file on disk"))
+      try cluster["n3"].perform("rm /run/hold")
+      #expect(try cluster.vipctl("drain", on: "n3").output.contains("a reload refuses"))
+    }
+  }
+
   @Test("A rollback does not take an address that was left out because another host has it")
   func rollbackToRefusedAddress() async throws {
     try await withCluster { cluster in

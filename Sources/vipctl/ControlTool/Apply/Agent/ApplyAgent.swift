@@ -146,6 +146,13 @@ final class ApplyAgent {
     guard isInstalled else { return }
     isInstalled = false
     try files.restore()
+    try await restoreRunningFile()
+    guard let change, before.daemon != nil, !before.isFileInEffect else { return }
+    // Each reload has made vipd forget whether it refuses that edit. A dry run fails for any edit, and renews the verdict.
+    _ = try? await client(for: change).reload(ReloadRequest(isDryRun: true))
+  }
+
+  private func restoreRunningFile() async throws {
     guard let old = before.daemon, let now = try await observe().daemon else { return }
     guard now.digest != old.digest || now.keyFingerprint != old.keyFingerprint || before.isFileInEffect else { return }
     if before.isFileInEffect { return try await reloadOldFile() }
