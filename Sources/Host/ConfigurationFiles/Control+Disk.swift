@@ -15,6 +15,6 @@ extension ClusterConfiguration.Control {
 
   /// What to do about an ``obstacleToSocket``.
   public var socketAdvice: String {
-    "choose a path in /run/vipd, or create \(socket.directoryPrefix ?? "/") at each boot"
+    "choose a path in /run/vipd, or create \(socket.directoryPrefix ?? "/") now and at each boot"
   }
 }
