@@ -5,8 +5,6 @@ import Testing
 @testable import ClusterSupport
 
 /// The `location` of "Check past a login" in guides/HealthChecks.md, as it is printed there, with Debian's nginx and PHP.
-///
-/// One test runs at a time, because only a few hosts can be booted together: see `BootedHostsTests`.
 @Suite("The guide's location for nginx", .secondTier, .runsClusters)
 struct CheckLocationTests {
   enum Application: CaseIterable {

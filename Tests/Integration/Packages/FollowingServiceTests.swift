@@ -7,7 +7,6 @@ import TestTraits
 import Testbed
 import Testing
 
-/// One test runs at a time, because only a few hosts can be booted together: see `BootedHostsTests`.
 @Suite("A service that follows the address", .secondTier, .runsClusters)
 struct FollowingServiceTests {
   private static let unitPath = "/etc/systemd/system/app.service"
