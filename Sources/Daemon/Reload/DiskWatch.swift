@@ -79,7 +79,14 @@ final class DiskWatch {
     if found != state { context.reporter.statusChanged() }
     state = found
     isUnchanged = found == .unchanged
-    restartObstacle = obstacle(in: found)
+    restartObstacle = obstacle(in: found) ?? obstacleOfWithheldAddress
+  }
+
+  /// A restart does not end a refusal. The successor may have the same file, and know nothing of the other host.
+  private var obstacleOfWithheldAddress: String? {
+    context.withheldAddresses.min().map { address in
+      "a reload refuses \(source.path), because another host has \(address) (correct the file on all nodes, and reload)"
+    }
   }
 
   private func obstacle(in state: ClusterSource.DiskState) -> String? {

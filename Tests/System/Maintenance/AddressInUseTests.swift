@@ -100,6 +100,7 @@ struct AddressInUseTests {
       }
       try await cluster.restart("n1")
       try await cluster.awaitStatus(on: "n1", saying: "leaves out 10.0.10.77")
+      #expect(try cluster.vipctl("drain", on: "n1").output.contains("because another host has 10.0.10.77"))
 
       try cluster.testbed.client.perform("ip address del 10.0.10.77/24 dev eth0")
       #expect(try cluster.vipctl("reload", "--dry-run", on: "n2").output.contains("`vipctl reload` would apply it"))
