@@ -44,6 +44,7 @@ public struct Helper {
     _ = kind.name.withCString { prctl_int(PR_SET_NAME, UInt(bitPattern: $0)) }
     clinux_report_crashes("\(kind.name) \(vipdVersion)")
     clinux_release_relocations()
+    Heap.returnLargeBuffers()
     var helper = Helper(kind, source: source, socket: STDIN_FILENO, keptFile: .inherited())
     do throws(ControlFailure) {
       try Privileges.drop(for: kind, dockerSockets: helper.definitions.dockerSockets)

@@ -228,6 +228,28 @@ struct HelperTests {
     }
   }
 
+  @Test("The helper does not keep the memory with which it has explained a failed script")
+  func memoryAfterFailures() async throws {
+    let file = ClusterFile(trackers: [
+      "app": "script: [/usr/bin/test, '!', -e, /run/broken], interval: 100ms, timeout: 10s"
+    ])
+    try await Cluster.with(file, on: .lan(nodes: 1), services: false) { cluster in
+      func kibibytes(afterMoreChecks count: Int) async throws -> Int {
+        let end = try (cluster.tracker("app", on: "n1").checks ?? 0) + count
+        try await cluster.wait(until: "the check has run") { try cluster.tracker("app", on: "n1").checks ?? 0 >= end }
+        let usage = try cluster["n1"].shell("cat /proc/$(pgrep -o -x vipd-checks)/status")
+        return try #require(usage.firstMatch(of: /RssAnon:\s+(\d+)/).flatMap { Int($0.1) })
+      }
+      try await cluster.holder(is: "n1")
+      let before = try await kibibytes(afterMoreChecks: 10)
+      try cluster["n1"].perform("touch /run/broken")
+      _ = try await kibibytes(afterMoreChecks: 10)
+      try cluster["n1"].perform("rm /run/broken")
+      try await cluster.wait(until: "the check passes") { try cluster.tracker("app", on: "n1").up }
+      #expect(try await kibibytes(afterMoreChecks: 1) - before < 900)
+    }
+  }
+
   @Test("As process 1, vipd leaves no zombies of checks that hang")
   func zombies() async throws {
     let file = ClusterFile(trackers: ["hangs": "script: 'sleep 99 & sleep 99', shell: true, interval: 200ms"])
