@@ -8,8 +8,11 @@ extension ClusterConfiguration.Control {
   /// known against it. May block.
   public var obstacleToSocket: String? {
     guard let parent = socket.directoryPrefix, let above = String(parent.dropLast()).directoryPrefix,
-      access(parent, F_OK) != 0, errno == ENOTDIR || access(above, F_OK) != 0 && errno != EACCES
+      access(parent, F_OK) != 0
     else { return nil }
+    let isBelowFile: Bool = errno == ENOTDIR
+    var lacksLevelAbove: Bool { access(above, F_OK) != 0 && errno != EACCES }
+    guard isBelowFile || lacksLevelAbove else { return nil }
     return "vipd cannot create the directory of control.socket: \(systemError(errno))"
   }
 

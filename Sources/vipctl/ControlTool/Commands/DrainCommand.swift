@@ -99,10 +99,11 @@ struct DrainCommand: AsyncParsableCommand {
   /// node then, so `until vipctl drain; do :; done; reboot` must not go on.
   private func requireNoDependence(in status: NodeStatus) async throws {
     let unreachable: [AddressSummary] = status.summary.addresses.filter { address in
+      if address.state == .unreachable { return true }
       // The state of an unreachable holder says only that it is unhealthy, once its checks fail too.
       let isUnreachable: Bool = address.outsideView?.state == .unreachable
       let couldServe: Bool = status.role(of: status.node, in: address)?.checks == .passing
-      return address.state == .unreachable || isUnreachable && couldServe
+      return isUnreachable && couldServe
     }
     guard !unreachable.isEmpty else { return }
     let moves: [HistoryEntry] = try await daemon.client.history().moves.filter(\.isMove)
