@@ -66,7 +66,10 @@ struct BootedHostsTests {
       let pid = try hosts[0].unit("MainPID")
       // These files belong to root only if the process cannot dump core. proc(5)
       #expect(try hosts[0].must("stat", "--format", "%U", "/proc/\(pid)/mem") == "root\n")
-      try hosts[0].must("kill", "-ILL", pid)
+      // A signal can interrupt a busy thread in a function without an unwind table, where the backtrace would end.
+      // The reader sleeps, and Linux prefers the thread whose ID was given.
+      let threads = try hosts[0].must("ps", "-L", "-o", "tid=,comm=", "-p", pid)
+      try hosts[0].must("kill", "-ILL", String(#require(threads.firstMatch(of: /(\d+) vipd-reader/)).1))
       try await eventually("systemd has restarted vipd") { try hosts[0].unit("NRestarts") == "1" }
       try hosts[0].must("journalctl", "--sync")
       let journal = try hosts[0].must("journalctl", "--unit", "vipd")
@@ -78,7 +81,7 @@ struct BootedHostsTests {
       let symbols = try Packages.find("-\(#require(notes.firstMatch(of: /Build ID: (\w+)/)).1).debug")
       try testbed.client.write(journal, toRun: "crash.log")
       let lines = try testbed.client.shell("cd /run; " + command.replacing(/vipd-\S+\.debug/, with: symbols.shellWord))
-      #expect(lines.contains(/EpollLoop\.swift:[1-9]/), "\(lines)")
+      #expect(lines.contains(/WorkerThread\.swift:[1-9]/), "\(lines)\n\(journal)")
     }
     #expect(CrashLog.current?.unexpected.count == 1, "the test bed finds crashes in a host's journal")
     CrashLog.expect("SIGILL")
