@@ -81,8 +81,7 @@ extension ExternalEvent {
   fileprivate var victims: [String]? {
     switch self {
     case .start, .stop, .drain, .move, .resume, .overrule, .tracker, .fail, .heal, .quality, .linkQuality, .linkUp,
-      .thaw, .stall,
-      .delay, .attack, .unknownHost, .newHardwareAddress, .route:
+      .thaw, .stall, .delay, .attack, .unknownHost, .newHardwareAddress, .route:
       []
     case .crash(let node), .kill(let node), .freeze(let node), .hang(let node, _), .linkDown(let node),
       .flush(let node), .manual(let node, _), .firewall(let node, _), .port(let node, _), .spoofingFilter(let node, _),
