@@ -115,16 +115,19 @@ struct ApplyTests {
     }
   }
 
-  @Test("A refused edit that a rollback puts back on disk still stops a drain")
-  func rollbackToRefusedEdit() async throws {
+  @Test(
+    "A refused edit that is put back on disk still stops a drain, even if the rollback fails",
+    arguments: [
+      (["n3"], "n3 runs the old file, but has another file on disk"), (["n1", "n2", "n3"], "no node has a copy"),
+    ])
+  func rollbackToRefusedEdit(editedNodes: [String], report: String) async throws {
     try await withCluster { cluster in
-      try cluster["n3"].write(
-        Self.old.replacing("track: []", with: "track: [app]") + "trackers: {app: {script: [/bin/false]}}\n",
-        toRun: "rehearsal/vipd.yaml")
+      let edit = Self.old.replacing("track: []", with: "track: [app]") + "trackers: {app: {script: [/bin/false]}}\n"
+      for node in editedNodes { try cluster[node].write(edit, toRun: "rehearsal/vipd.yaml") }
       #expect(try cluster.vipctl("reload", on: "n3").status == .exited(1))
       let run = try await startHeldRun(at: "n3", in: cluster)
       run.send(SIGTERM)
-      #expect(run.result().output.contains("n3 runs the old file, but has another file on disk"))
+      #expect(run.result().output.contains(report))
       try cluster["n3"].perform("rm /run/hold")
       #expect(try cluster.vipctl("drain", on: "n3").output.contains("a reload refuses"))
     }
@@ -227,6 +230,23 @@ struct ApplyTests {
       try cluster["n2"].perform("chown daemon /run/key")
       let foreign = try apply("--dry-run", in: cluster)
       #expect(foreign.status == .exited(1) && foreign.output.contains("key belongs to daemon"), "\(foreign)")
+    }
+  }
+
+  @Test("A check that has already failed everywhere does not excuse a change after which `verify` fails")
+  func worseFault() async throws {
+    let file = ClusterFile(
+      trackers: ["app": "script: [/usr/bin/test, '!', -e, /run/broken]"], more: ["verify: {tcp: 80}"])
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      for node in [cluster["n2"], cluster["n1"]] {
+        try await node.startRemoteShell()
+        try node.perform("touch /run/broken")
+      }
+      try await cluster.awaitStatus(on: "n2", saying: "is unhealthy")
+      try cluster["n2"].write(cluster.fileText.replacing("tcp: 80", with: "tcp: 81"), toRun: Self.draft)
+      let result = try apply("--yes", in: cluster)
+      #expect(result.status == .exited(1) && result.output.contains("`verify` fails"), "\(result)")
+      #expect(try cluster["n1"].shell("cat \(Self.path)") == cluster.fileText)
     }
   }
 

@@ -146,9 +146,19 @@ final class ApplyAgent {
     guard isInstalled else { return }
     isInstalled = false
     try files.restore()
-    try await restoreRunningFile()
+    do {
+      try await restoreRunningFile()
+    } catch {
+      await renewVerdictOnEdit()
+      throw error
+    }
+    await renewVerdictOnEdit()
+  }
+
+  /// Each reload has made vipd forget whether it refuses the edit that is back on disk. A dry run fails for any edit,
+  /// and renews that verdict.
+  private func renewVerdictOnEdit() async {
     guard let change, before.daemon != nil, !before.isFileInEffect else { return }
-    // Each reload has made vipd forget whether it refuses that edit. A dry run fails for any edit, and renews the verdict.
     _ = try? await client(for: change).reload(ReloadRequest(isDryRun: true))
   }
 
