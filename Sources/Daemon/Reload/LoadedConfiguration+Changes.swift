@@ -13,6 +13,7 @@ extension LoadedConfiguration {
   /// What differs for `node`, in phrases for the admin.
   func changes(since old: LoadedConfiguration, on node: NodeName) -> [String] {
     var changes = [routerChanges(since: old.cluster, on: node)]
+    if cluster.name != old.cluster.name { changes.append("renamed the cluster \(old.cluster.name) to \(cluster.name)") }
     changes += cluster.addressChanges(since: old.cluster)
     changes += skippedHooks(since: old.cluster, on: node)
     let names = cluster.nodes.map(\.name)

@@ -35,6 +35,14 @@ import VRRP
     try await harness.endAndWait()
   }
 
+  @Test("Another name of the cluster is reported as a change")
+  func clusterName() async throws {
+    let harness = try await activeHarness()
+    harness.rewriteFile(Harness.clusterFile().replacing("bench", with: "bnech"))
+    #expect(try await harness.runningNode.reloadResult().get().hasSuffix("renamed the cluster bench to bnech"))
+    await harness.end()
+  }
+
   @Test("An invalid file is rejected with the position of the error, and the current configuration stays")
   func broken() async throws {
     let harness = try await activeHarness()
