@@ -124,7 +124,8 @@ struct ApplyTests {
     try await withCluster { cluster in
       let edit = Self.old.replacing("track: []", with: "track: [app]") + "trackers: {app: {script: [/bin/false]}}\n"
       for node in editedNodes { try cluster[node].write(edit, toRun: "rehearsal/vipd.yaml") }
-      #expect(try cluster.vipctl("reload", on: "n3").status == .exited(1))
+      let refusal = try start(["--yes"], file: Self.path, on: cluster["n3"]).result().output
+      #expect(refusal.contains("on disk already") && refusal.contains("no node was changed"), "\(refusal)")
       let run = try await startHeldRun(at: "n3", in: cluster)
       run.send(SIGTERM)
       #expect(run.result().output.contains(report))
@@ -257,6 +258,7 @@ struct ApplyTests {
         ClusterFile(more: ["notify: {run: [/no/program], when: [active]}"]).text(for: .lan()), toRun: Self.draft)
       let missing = try apply("--yes", in: cluster)
       #expect(missing.status == .exited(1) && missing.output.contains(/cannot run: .no.program/), "\(missing)")
+      #expect(!missing.output.contains("on disk already"), "\(missing)")
 
       let file = ClusterFile(more: ["notify: [{run: [/bin/false], retry: true}]"]).text(for: .lan())
       try cluster["n2"].write(file, toRun: Self.draft)

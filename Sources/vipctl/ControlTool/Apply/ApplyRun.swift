@@ -163,6 +163,9 @@ struct ApplyRun {
     let change: ApplyRequest.Change = change(for: node)
     var lines: [String] = trial.plan?.lines ?? ["vipd is not running, so the file was checked, but not tried"]
     lines += trial.brokenScripts.map { "refused: a hook or an alert cannot run: \($0)" }
+    if trial.isRefused, !options.force, before.digest == digest {
+      lines.append("it is on disk already, so correct it before vipd restarts")
+    }
     if change.key != nil { lines.append("gets the cluster key") }
     if !before.isFileInEffect, before.digest != nil, before.digest != digest {
       lines.append("the file on disk is not in effect, and is kept as \(options.path).previous")
@@ -203,7 +206,7 @@ struct ApplyRun {
         )
       }
     }
-    throw CommandFailure("the file was not applied to all nodes (see above; it is safe to run this command again)")
+    throw CommandFailure("the file was not applied to all nodes (see above, and `vipctl status`)")
   }
 
   private func outcome(of step: Rollout.Step) -> Rollout.Outcome {
