@@ -32,10 +32,12 @@ extension LoadedConfiguration {
   /// A phrase for each virtual router that gets a new address, and has hooks that a reload does not repeat.
   private func skippedHooks(since oldCluster: ClusterConfiguration, on node: NodeName) -> [String] {
     cluster.virtualRouters.compactMap { new in
-      guard let old = oldCluster.virtualRouters.first(where: { $0.vrid == new.vrid }),
-        !Set(new.addresses.map(\.ip)).isSubset(of: old.addresses.map(\.ip)),
-        new.notify.contains(where: { $0.runsOnce && $0.runs(on: node) && old.notify.contains($0) })
-      else { return nil }
+      guard let old = oldCluster.virtualRouters.first(where: { $0.vrid == new.vrid }) else { return nil }
+      let hasNewAddress: Bool = !Set(new.addresses.map(\.ip)).isSubset(of: old.addresses.map(\.ip))
+      let hasSkippedHook: Bool = new.notify.contains { hook in
+        hook.runsOnce && hook.runs(on: node) && old.notify.contains(hook)
+      }
+      guard hasNewAddress, hasSkippedHook else { return nil }
       return "\(new.name): hooks without `retry` will not run for the new address until the next move"
     }
   }
