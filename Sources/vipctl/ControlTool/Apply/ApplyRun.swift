@@ -164,7 +164,7 @@ struct ApplyRun {
     var lines: [String] = trial.plan?.lines ?? ["vipd is not running, so the file was checked, but not tried"]
     lines += trial.brokenScripts.map { "refused: a hook or an alert cannot run: \($0)" }
     if trial.isRefused, !options.force, before.digest == digest {
-      lines.append("it is on disk already, so correct it before vipd restarts")
+      lines.append("this file is on disk already, and a restart would use it (correct it first)")
     }
     if change.key != nil { lines.append("gets the cluster key") }
     if !before.isFileInEffect, before.digest != nil, before.digest != digest {
