@@ -126,6 +126,7 @@ struct ApplyTests {
       for node in editedNodes { try cluster[node].write(edit, toRun: "rehearsal/vipd.yaml") }
       let refusal = try start(["--yes"], file: Self.path, on: cluster["n3"]).result().output
       #expect(refusal.contains("on disk already") && refusal.contains("no node was changed"), "\(refusal)")
+      #expect(try cluster.vipctl("reload", on: "n3").status == .exited(1))
       let run = try await startHeldRun(at: "n3", in: cluster)
       run.send(SIGTERM)
       #expect(run.result().output.contains(report))
