@@ -16,7 +16,7 @@ struct HelperFormatTests {
     try release.lines(name).compactMap { try JSON.decode(JobMessage<Content>.self, from: $0.utf8).content }
   }
 
-  @Test("Each job and each result is written as it was read, also beside unknown keys", arguments: [Release.v0_12_0])
+  @Test("Each job and each result is written as it was read, also beside unknown keys", arguments: [Release.v0_13_0])
   func messages(release: Release) throws {
     func check<Content: Codable & Sendable>(_ type: Content.Type, in name: String) throws {
       for text in try release.lines(name) {
@@ -35,7 +35,7 @@ struct HelperFormatTests {
     case .tracker(let digest, let wasUp, let mesh, let isQuiet):
       "tracker \(digest) \(wasUp?.description ?? "-") \(mesh?.ports ?? [])\(isQuiet == true ? " quiet" : "")"
     case .recheck(let id): "recheck \(id)"
-    case .verify(let digest, _): "verify \(digest)"
+    case .verify(let digest, let except): "verify \(digest) \(except?.map(\.description) ?? [])"
     case .outageSurvey(let digest): "outage survey \(digest)"
     case .portSurvey(let digest, let liveNodes): "port survey \(digest) \(liveNodes?.description ?? "-")"
     case .follow(let target): "\(target.from) to \(target.role), \(target.priority), \(target.lease?.inWords ?? "-")"
@@ -45,29 +45,40 @@ struct HelperFormatTests {
     }
   }
 
-  @Test("The values of the jobs of 0.12.0, with a kept file, live nodes, and quiet trackers")
-  func jobsWithKeptFile() throws {
-    let jobs: [Job] = try contents(of: "jobs.jsonl", in: .v0_12_0)
+  @Test("The values of the jobs of 0.13.0, with an address that is withheld")
+  func jobsWithWithheldAddress() throws {
+    let jobs: [Job] = try contents(of: "jobs.jsonl", in: .v0_13_0)
     let summaries = jobs.map(summary(of:))
     #expect(
       summaries == [
         "alert 5bfa3902f4ea20f6 n1 and n2", "alert 5bfa3902f4ea20f6 -", "outage survey c0d939c451385d0f",
-        "active to backup, 211, 3 s", "initialize to backup, 250, 3 s", "keep file 45d69aeccfdb9393", "mesh",
-        #"port survey c0d939c451385d0f ["n2", "n3"]"#, "recheck 1", "tracker 41e08a961bcf7ed0 - [80, 443] quiet",
-        "tracker 958342fd93c06bed - [] quiet", "verify c0d939c451385d0f",
+        "active to backup, 211, 3 s", "initialize to backup, 250, 3 s", "initialize to backup, 250, 3 s",
+        "keep file 45d69aeccfdb9393", "mesh",
+        #"port survey c0d939c451385d0f ["n2", "n3"]"#, "recheck 5", "tracker 41e08a961bcf7ed0 - [80, 443] quiet",
+        "tracker 461286588137d0ba - [] quiet", #"verify bb03a5acdd856f89 ["10.0.10.42"]"#, "verify c0d939c451385d0f []",
       ])
+    guard case .follow(let target) = jobs[5] else { throw CancellationError() }
+    #expect(target.withheldAddresses?.map(\.description) == ["10.0.10.42"])
   }
 
-  @Test("The values of the results of 0.12.0, with a Retry-After, live closed nodes, and an HTTP status")
-  func resultsWithRetryAfter() throws {
-    let results: [Job.Result] = try contents(of: "results.jsonl", in: .v0_12_0)
+  @Test("The values of the results of 0.13.0, with the times at which probes began")
+  func resultsWithBegin() throws {
+    let results: [Job.Result] = try contents(of: "results.jsonl", in: .v0_13_0)
     #expect(results[5].retryAfter == .seconds(120))
     var takeover = HookProgress.running
     takeover.isTakeoverScriptRunning = true
     let warning = HookProgress(warning: "notify /bin/false: exit status 1 as user nobody")
     #expect(results[6...8].compactMap(\.hookProgress) == [.done, takeover, warning])
 
-    guard case .portSurvey(let survey, _) = results[10] else { throw CancellationError() }
+    guard case .attempt(_, let outageSurvey, let failedAddresses, let attemptBegin) = results[1] else {
+      throw CancellationError()
+    }
+    #expect(outageSurvey?.openNodes == ["n1", "n2"])
+    #expect(failedAddresses?.map(\.description) == ["10.0.10.39", "10.0.10.40"])
+    #expect(attemptBegin?.sinceBoot.components.seconds == 528)
+
+    guard case .portSurvey(let survey, let surveyBegin) = results[10] else { throw CancellationError() }
+    #expect(surveyBegin?.sinceBoot.components.seconds == 585)
     #expect(survey.openNodes == ["n2"] && survey.closedNodes == ["n3"])
     #expect(survey.liveClosedNodes == ["n3"])
 
@@ -76,6 +87,7 @@ struct HelperFormatTests {
     #expect(trackers["load"]?.dynamicWeight == 3)
     #expect(trackers["manager"]?.benignCause == .noQuorum)
     #expect(trackers["site"]?.output == "site is down")
+    #expect(trackers["site"]?.needsNoPrivileges == false)
     #expect(trackers["page"]?.rejection == .clientError)
     #expect(trackers["page"]?.httpStatus == 404)
   }
@@ -93,6 +105,7 @@ struct HelperFormatTests {
     arguments: [
       (Release.v0_11_6, "fa3c5be901dc4f75", ["5bfa3902f4ea20f6", "c20eb87fddc67c40"]),
       (Release.v0_12_0, "45d69aeccfdb9393", ["5bfa3902f4ea20f6", "d81df9a38340009f", "c20eb87fddc67c40"]),
+      (Release.v0_13_0, "45d69aeccfdb9393", ["5bfa3902f4ea20f6", "d81df9a38340009f", "c20eb87fddc67c40"]),
     ])
   func digests(release: Release, file: String, alerts: [String]) throws {
     let outcome = try release.cluster("every-job")

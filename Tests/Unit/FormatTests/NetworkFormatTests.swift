@@ -1,3 +1,4 @@
+import Failover
 import NetworkTypes
 import ProblemTypes
 import ProtocolFixtures
@@ -9,7 +10,8 @@ import VRRP
 @testable import Peers
 @testable import Status
 
-/// What the releases send to other nodes and to vipctl. The envelopes went from n1 to n2.
+/// What the releases send to other nodes and to vipctl. The envelopes went to n2: those of `hellos-doubt` from n3,
+/// and the others from n1.
 @Suite("Formats on the network")
 struct NetworkFormatTests {
   private func contents(of name: String, _ trafficClass: TrafficClass, in release: Release) throws -> [[UInt8]] {
@@ -26,29 +28,29 @@ struct NetworkFormatTests {
     try contents(of: "\(name).hex", .hellos, in: release).map { try #require(PeerMessage(decoding: $0)) }
   }
 
-  /// The status that these hellos of 0.12.0 carry. This version must write it with the same bytes.
+  /// The status that these hellos of 0.13.0 carry. This version must write it with the same bytes.
   private func reportMessage(_ name: String) throws -> ReportMessage {
     var status = MemberStatus()
-    let isComplete = status.add(try messages(name, in: .v0_12_0).flatMap(\.statusParts))
+    let isComplete = status.add(try messages(name, in: .v0_13_0).flatMap(\.statusParts))
     #expect(isComplete && StatusPart.all(of: status.encoded).first?.digest == status.digest)
     let message = try #require(ReportMessage(decoding: status.encoded))
     #expect(message.encoded == status.encoded)
     return message
   }
 
-  // MARK: 0.12.0
+  // MARK: 0.13.0
 
   @Test("A hello that states a demotion and a pin")
   func helloWithStandings() throws {
-    let message = try messages(in: .v0_12_0)[0]
-    #expect(message.stamp == PeerMessage.Stamp(incarnation: 2_152_009_164_005_790_537, microseconds: 640_319_999))
-    #expect(message.echo?.delay == .microseconds(106_642))
+    let message = try messages(in: .v0_13_0)[0]
+    #expect(message.stamp == PeerMessage.Stamp(incarnation: 13_334_588_689_942_597_668, microseconds: 599_724_669))
+    #expect(message.echo?.delay == .microseconds(13_289))
     let hello = message.hello
-    #expect(hello.transports == [.udp, .ethernet] && hello.clock == 1_799_215_441 && hello.signingKey == 1)
+    #expect(hello.transports == [.udp, .ethernet] && hello.clock == 1_799_462_060 && hello.signingKey == 1)
     #expect(hello.routers.map(\.vrid.rawValue) == [39, 41] && hello.routers.map(\.isHolder) == [false, true])
     #expect(hello.routers.map(\.fitness.priority) == [232, 254])
     #expect(hello.routers.map(\.fitness.standing) == [.onlyDemoted, .pinned])
-    #expect(hello.routers.map(\.roleAge) == [.milliseconds(15_597), .milliseconds(316)])
+    #expect(hello.routers.map(\.roleAge) == [.milliseconds(17_296), .milliseconds(130)])
     #expect(hello.routers[0].rawPenalty == 21 && hello.routers[0].toleratedFailures?.trackersDigest == 1_629_584_044)
     #expect(hello.routers[1].succession.next == AddressDigest(ip("10.0.10.32")))
   }
@@ -57,15 +59,15 @@ struct NetworkFormatTests {
   func reportWithStandbyChanges() throws {
     let message = try reportMessage("hellos")
     let report = message.report
-    #expect(report.version == "0.12.0" && report.digest == "45d69aeccfdb9393" && !report.isDrained)
+    #expect(report.version == "0.13.0" && report.digest == "45d69aeccfdb9393" && !report.isDrained)
     #expect(report.health.problems.map(\.kind) == [.demoted, .failedScript, .failedAlert])
     #expect(report.roles.map(\.state) == [.backup, .active] && report.roles.map(\.isPinned) == [false, true])
     #expect(report.roles.map(\.isDemoted) == [true, false] && report.roles.map(\.isClosed) == [false, false])
     #expect(report.roles[0].reachability?.portSurvey?.liveClosedNodes == ["n3"])
-    #expect(message.moves.count == 14 && message.standbyChanges.count == 5)
+    #expect(message.moves.count == 8 && message.standbyChanges.count == 3)
     #expect(message.standbyChanges.last?.kind == .standby(isReady: false, holder: "n2", virtualRouters: ["main"]))
     let outage = try #require(message.moves.last { $0.outage != nil })
-    #expect(outage.kind == .outage(.seconds(5), observers: ["n2"]))
+    #expect(outage.kind == .outage(.seconds(6), observers: ["n3"]))
     #expect(outage.addresses == [ip("10.0.10.39"), ip("10.0.10.40")])
   }
 
@@ -74,7 +76,7 @@ struct NetworkFormatTests {
     let report = try reportMessage("hellos-closed").report
     #expect(report.health.problems.first?.kind == .closedPort)
     #expect(report.roles.map(\.isDemoted) == [true, false] && report.roles.map(\.isClosed) == [true, false])
-    let routers = try messages("hellos-closed", in: .v0_12_0)[0].hello.routers
+    let routers = try messages("hellos-closed", in: .v0_13_0)[0].hello.routers
     #expect(routers.map(\.fitness.standing) == [.onlyDemoted, .ordinary])
   }
 
@@ -84,16 +86,50 @@ struct NetworkFormatTests {
     #expect(roles.map(\.muteStandbys) == [["n3"], []])
   }
 
+  @Test("A status with a request for a recheck, the response to another node's request, and the latest alert")
+  func recheck() throws {
+    let message = try reportMessage("hellos-recheck")
+    #expect(message.recheck?.request == .milliseconds(18_415))
+    #expect(message.recheck?.responses == ["n2": .milliseconds(17_276)])
+    #expect(message.lastAlert == LastAlert(digest: 17_812_343_560_193_476_406, deliveries: 2))
+  }
+
+  @Test(
+    "The status of a node that has lost its default route",
+    arguments: [("hellos-route-brief", RouteGap.brief), ("hellos-route-lasting", RouteGap.lasting)])
+  func routeGap(name: String, gap: RouteGap) throws {
+    let roles = try reportMessage(name).report.roles
+    #expect(roles.map(\.routeGaps) == [[.ipv4: gap], [.ipv4: gap]])
+  }
+
+  @Test("The status of a node whose demotion has expired without a sign of a repair")
+  func unprovenRepair() throws {
+    let roles = try reportMessage("hellos-unproven").report.roles
+    #expect(roles.map(\.isRepairUnproven) == [true, false] && roles.map(\.isDemoted) == [false, false])
+  }
+
+  @Test("The status of a standby whose file has an address that no holder has had")
+  func newAddress() throws {
+    let roles = try reportMessage("hellos-new-address").report.roles
+    #expect(roles.map(\.newAddresses) == [[ip("10.0.10.43")], []])
+  }
+
+  @Test("A hello of a node that doubts its Swarm's quorum")
+  func quorumDoubt() throws {
+    let routers = try messages("hellos-doubt", in: .v0_13_0)[0].hello.routers
+    #expect(routers.map(\.quorumDoubt) == [42])
+  }
+
   @Test("A list of connections that is empty at first")
   func emptyList() throws {
-    let contents = try contents(of: "lists.hex", .connections, in: .v0_12_0)
+    let contents = try contents(of: "lists.hex", .connections, in: .v0_13_0)
     let lists = contents.compactMap(ListMessage.init(decoding:))
     #expect(lists.map(\.encoded) == contents)
-    #expect(lists.map(\.sequence) == [0, 2, 40, 54] && lists.allSatisfy { $0.validity == .seconds(3) })
+    #expect(lists.map(\.sequence) == [0, 1, 45, 63] && lists.allSatisfy { $0.validity == .seconds(3) })
     let role = ListMessage.AddressRole(isHolder: true, nextHop: ip("10.0.10.31"))
     let connection = ClientConnection(from: (ip("10.0.10.7"), 40000), to: (ip("10.0.10.39"), 8081))
     let entries: [[ListMessage.Entry]] = [
-      [.complete], [.serves(ip("10.0.10.40"), role), .serves(ip("10.0.10.39"), role)], [.began(connection)],
+      [.complete], [.serves(ip("10.0.10.39"), role), .serves(ip("10.0.10.40"), role)], [.began(connection)],
       [.ended(connection)],
     ]
     #expect(lists.map(\.entries) == entries)
@@ -101,13 +137,15 @@ struct NetworkFormatTests {
 
   @Test(
     "The response of /v1/status, on a drained node",
-    arguments: [(Release.v0_12_0, 134_659, 3_591_375)])
+    arguments: [(Release.v0_13_0, 89_511, 3_591_469)])
   func status(release: Release, uptime: Int, remaining: Int) throws {
     let text = try release.text("status.json")
     let status = try JSON.decode(NodeStatus.self, from: text.utf8)
     #expect(status.cluster == "lab" && status.node == "n1" && status.uptime == .milliseconds(uptime))
     #expect(status.drain?.remaining == .milliseconds(remaining))
     #expect(status.virtualRouters.map(\.effectivePriority) == [232, 240])
+    #expect(status.freshness?.requestedAt == .milliseconds(18_415))
+    #expect(status.freshness?.recheckedAt.keys.sorted() == ["n1", "n2", "n3"])
     try expect(status, isWrittenAs: text)
   }
 }

@@ -6,13 +6,16 @@ import TextOutput
 
 /// What a release wrote and sent, while its nodes ran `cluster-files/every-job.yaml` through a series of faults.
 ///
-/// These files are never edited. If a test fails with one, the change has broken a format.
+/// These files are never edited. If a test fails with one, the change has broken a format. Only the last release
+/// has messages, because only neighboring versions must work together.
 struct Release: Sendable, CustomTestStringConvertible {
   // swift-format-ignore: AlwaysUseLowerCamelCase
   static let v0_11_6 = Release(version: "0.11.6")
   // swift-format-ignore: AlwaysUseLowerCamelCase
   static let v0_12_0 = Release(version: "0.12.0")
-  static let all = [v0_11_6, v0_12_0]
+  // swift-format-ignore: AlwaysUseLowerCamelCase
+  static let v0_13_0 = Release(version: "0.13.0")
+  static let all = [v0_11_6, v0_12_0, v0_13_0]
 
   let version: String
 
@@ -42,6 +45,9 @@ enum JSONTree: Decodable, Equatable {
   case list([JSONTree])
   case scalar(String)
 
+  /// The paths of the lists that are sets, which have no order.
+  private static let setPaths: [String] = [".reachedTargets", ".members.vipds", ".members.heldAddresses"]
+
   init(_ text: String) throws { self = try JSON.decode(Self.self, from: text.utf8) }
 
   init(from decoder: any Decoder) throws {
@@ -69,8 +75,7 @@ enum JSONTree: Decodable, Equatable {
     switch (self, other) {
     case (.object(let object), .object?):
       return object.flatMap { key, value in value.losses(in: other?[key], at: "\(path).\(key)") }
-    // These lists are sets, which have no order.
-    case (.list(let list), .list(let others)?) where [".reachedTargets", ".members.vipds"].contains(path):
+    case (.list(let list), .list(let others)?) where Self.setPaths.contains(path):
       return list.count == others.count && list.allSatisfy(others.contains) ? [] : [path]
     case (.list(let list), .list(let others)?) where list.count == others.count:
       return zip(list, others).flatMap { $0.losses(in: $1, at: "\(path)[]") }

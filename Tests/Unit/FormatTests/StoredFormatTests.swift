@@ -64,6 +64,39 @@ struct StoredFormatTests {
     #expect(state.hookRoles?.time.sinceBoot.components.seconds == 766)
   }
 
+  @Test("A state file of 0.13.0 with a timed drain, an uplink, and the addresses that have had a holder")
+  func heldAddresses() throws {
+    let state = read(try Release.v0_13_0.text("state.json")).state
+    let drain = try #require(state.drain)
+    #expect(drain.isForced && drain.length == .seconds(3600) && drain.until == 1_799_465_668.5226128)
+    let members = try #require(state.members)
+    #expect(members.uplinks?.map(\.interface) == ["eth0"] && members.uplinks?.map(\.family) == [.ipv4])
+    #expect(members.heldAddresses?.map(\.description).sorted() == ["10.0.10.39", "10.0.10.40", "10.0.10.41"])
+  }
+
+  @Test("A state file of 0.13.0 with the hooks' roles, and an address for which a reload was refused")
+  func refusedAddresses() throws {
+    let state = read(try Release.v0_13_0.text("state-restart.json")).state
+    #expect(state.hookRoles?.roles == ["main": .backup, "second": .backup])
+    #expect(state.refusedAddresses?.map(\.description) == ["10.0.10.42"])
+  }
+
+  @Test("A state file of 0.13.0 with a static address that the host must give up")
+  func staticCopies() throws {
+    let state = read(try Release.v0_13_0.text("state-static.json")).state
+    #expect(state.members?.staticCopies?.map(\.description) == ["10.0.10.43"])
+  }
+
+  @Test(
+    "The state files of 0.13.0 with a demotion of each kind",
+    arguments: [
+      ("state", Demotion.Kind.unreachableHolder), ("state-closed", .closedStandby), ("state-expired", .expired),
+    ])
+  func storedDemotionKind(name: String, kind: Demotion.Kind) throws {
+    let state = read(try Release.v0_13_0.text("\(name).json")).state
+    #expect(state.members?.demotions?.values.map(\.kind) == [kind])
+  }
+
   @Test(
     "The state files of 0.12.0 with a demotion of each new kind",
     arguments: [
@@ -201,6 +234,18 @@ struct StoredFormatTests {
     #expect(entries.compactMap(\.transition).contains(joined))
   }
 
+  @Test("A history of 0.13.0")
+  func historyWithDemotedStandby() throws {
+    let (entries, errors) = try openHistory(Release.v0_13_0.text("history.jsonl"))
+    #expect(entries.count == 31 && errors == [])
+    let kinds: [String: HistoryEntry.Kind] = [
+      "an admin drained n1": .move(from: "n1", to: "n2"),
+      "n1 is next, but not ready: it is demoted": .standby(isReady: false, holder: "n2", virtualRouters: ["main"]),
+      "port 8080 of 10.0.10.40 times out": .outage(.seconds(6), observers: ["n3"]),
+    ]
+    for (cause, kind) in kinds { #expect(entries.first { $0.cause == cause }?.kind == kind) }
+  }
+
   @Test("Each line is written with the same keys and values, and a version", arguments: Release.all)
   func writtenHistory(release: Release) throws {
     for text in try release.lines("history.jsonl") {
@@ -247,7 +292,9 @@ struct StoredFormatTests {
 
   // MARK: Keys and cluster files
 
-  @Test("The cluster key", arguments: [(Release.v0_11_6, "3a15df9d"), (Release.v0_12_0, "07df077c")])
+  @Test(
+    "The cluster key",
+    arguments: [(Release.v0_11_6, "3a15df9d"), (Release.v0_12_0, "07df077c"), (Release.v0_13_0, "e282fd32")])
   func clusterKey(release: Release, fingerprint: String) throws {
     let keys = try KeyFile(paths: ["\(release.directory)/key"], startsAsRoot: false).read().keys
     #expect(keys?.sealing.fingerprint == fingerprint && keys?.alsoAccepted == [])
@@ -258,6 +305,7 @@ struct StoredFormatTests {
     arguments: [
       (Release.v0_11_6, "4bd2562d9a062209649b097375d364b88ebab8660728f9b6274c604e2f75beb3"),
       (Release.v0_12_0, "9816ea9ad767dd30fc30136c6592f1eb9c3f7f1bc9d52e32175fdfb9e5a6db3e"),
+      (Release.v0_13_0, "9e0b9ee4bebf31443e47e10ee22d3e3d4ec68f9eeb753fb3933a618f1ee4d635"),
     ])
   func signingKey(release: Release, expected: String) throws {
     let text = try Secret.signingKey(in: Array(release.text("signing-key").utf8))
@@ -271,6 +319,12 @@ struct StoredFormatTests {
       let present = try JSONTree(CheckReport(release.cluster(name)).json())["cluster"]
       #expect(try JSONTree(release.text("cluster-files/\(name).json")).losses(in: present) == [], "\(name)")
     }
+  }
+
+  @Test("Durations with longer unit names keep their values")
+  func unitNames() throws {
+    let tracker = try #require(try Release.v0_13_0.cluster("spellings").get().trackers.first)
+    #expect(tracker.interval == .seconds(2) && tracker.timeout == .milliseconds(1500))
   }
 
   @Test("Aliases and merge keys also carry what `vipctl check --json` does not show")
