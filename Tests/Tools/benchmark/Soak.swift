@@ -15,6 +15,9 @@ struct Soak {
   /// A round has five moves. The limits in ``Usage`` assume 1,000 moves in each quarter of these rounds.
   private static let measuredRounds = 800
 
+  /// `vipctl move` waits a second or two for new checks, so the other rounds move the address with failed checks.
+  private static let roundsPerCommand: Int = 25
+
   private let cluster: Cluster
   private var report = SoakReport()
   /// The process behind each of the report's usages.
@@ -84,7 +87,7 @@ struct Soak {
     defer { progress.end() }
     for round in 1...rounds {
       for node in nodes {
-        try await move(to: node)
+        try await move(to: node, byCommand: round.isMultiple(of: Self.roundsPerCommand))
         try await failCheck(on: node)
         try reload(node)
         try requestStatus(of: node)
@@ -97,10 +100,13 @@ struct Soak {
     }
   }
 
-  private mutating func move(to node: TestbedNode) async throws {
+  private mutating func move(to node: TestbedNode, byCommand: Bool) async throws {
     guard !node.holds(Self.address) else { return }
-    try request("POST", "/v1/move?to=\(node.name)", on: node)
+    let failing: [TestbedNode] = byCommand ? [] : cluster.testbed.nodes.filter { $0.name != node.name }
+    if byCommand { _ = try node.run(Programs.beside("vipctl"), ["move", node.name]) }
+    for other in failing { _ = try other.write("fails", toRun: Self.failureFlag) }
     try await cluster.waitForHolders(of: [Self.address]) { $0 == [node.name] }
+    for other in failing { _ = try other.write("", toRun: Self.failureFlag) }
     report.moves += 1
   }
 
