@@ -2,7 +2,7 @@
 # the other nodes stay unchanged. Put the package, vipd.yaml, and the cluster key next to this file. Generate the key only once:
 #
 #   (umask 077 && openssl rand -hex 32 >key)
-#   ansible-playbook --inventory swarm1,swarm2,swarm3 --extra-vars package=vipd_0.13.0_amd64.deb playbook.yml
+#   ansible-playbook --inventory swarm1,swarm2,swarm3 --extra-vars package=vipd_0.14.0_amd64.deb playbook.yml
 - name: Compare the cluster keys
   hosts: all
   become: true
@@ -28,6 +28,12 @@
     settling_time: 2m
   tasks:
     # A cluster that is new or degraded cannot become ready after each node, and the play may be its repair.
+    - name: Let all nodes repeat their checks, and read their files
+      ansible.builtin.command: vipctl wait --timeout 3s
+      check_mode: false
+      changed_when: false
+      failed_when: false
+
     - name: Read the status, unless vipd is not installed or not running
       ansible.builtin.shell: vipctl status --json
       register: before
@@ -39,7 +45,9 @@
       ansible.builtin.set_fact:
         was_ready: >-
           {{ before.rc == 0 and status.health.healthy and status.summary.addresses | rejectattr("ready") | list == []
-          and status.summary.addresses | rejectattr("state", "in", ["held", "healthy", "reachable"]) | list == [] }}
+          and status.summary.addresses | rejectattr("state", "in", ["held", "healthy", "reachable"]) | list == []
+          and status.nodes | selectattr("alive") | rejectattr("node", "eq", status.node)
+          | selectattr("report.restart_obstacle", "defined") | list == [] }}
       vars:
         status: "{{ before.stdout | default('{}', true) | from_json }}"
 

@@ -99,12 +99,12 @@ actor RunningNode {
     trackers = TrackerSupervisor(context, verifications: Verifications(reportingTo: verifications))
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
     alerts = Alerts(context, monitor: monitor)
-    monitorDriver = MonitorDriver(
-      monitor, context, history: setup.history, trackers: trackers, alerts: alerts)
     drains = DrainStore(context: context)
     reloader = Reloader(
       context, source: setup.source, loaded: setup.configuration, trackers: trackers, hooks: hooks,
       alerts: alerts, allowsRoot: setup.allowsRoot)
+    monitorDriver = MonitorDriver(
+      monitor, context, history: setup.history, trackers: trackers, alerts: alerts)
   }
 
   nonisolated var unownedExecutor: UnownedSerialExecutor { loop.asUnownedSerialExecutor() }
@@ -136,7 +136,7 @@ actor RunningNode {
       driver.submit(.start(interfaces))
       hooks.start()
       alerts.applyConfiguration()
-      monitorDriver.start()
+      monitorDriver.start(examineFiles: { self.requestExamination() })
       reporter.logger.notice("vipd \(setup.version) started as \(setup.node)")
       reporter.publish(.daemon, "vipd \(setup.version) started as \(setup.node) of \(context.cluster.name)")
     }
@@ -251,10 +251,20 @@ actor RunningNode {
 
   private func reload(_ request: ReloadRequest) async throws(ControlFailure) -> ControlConfirmation {
     defer { startPendingReload() }
-    return try await reloader.reload(request)
+    return try await reloader.reload(request, asking: inquiry)
   }
 
   func checkForEdits() async { await reloader.examineDisk() }
+
+  private func requestExamination() {
+    reloader.disk.request()
+    examineFilesIfDue(at: .now())
+  }
+
+  private func examineFilesIfDue(at now: Instant) {
+    guard !reloader.isReloading, reloader.disk.takeDueComparison(at: now) else { return }
+    Task(executorPreference: loop) { await self.checkForEdits() }
+  }
 
   private func probeWithheldAddresses() async { await reloader.probeWithheldAddresses() }
 
@@ -321,9 +331,7 @@ actor RunningNode {
   private func detectSilentChanges(at now: Instant) {
     let hasConnectionProblems = setup.connections?.status.problems.isEmpty == false
     reporter.detectSilentChanges(of: driver.node, hasConnectionProblems: hasConnectionProblems, at: now)
-    if !reloader.isReloading, reloader.disk.takeDueComparison(at: now) {
-      Task(executorPreference: loop) { await self.checkForEdits() }
-    }
+    examineFilesIfDue(at: now)
     if !reloader.isReloading, reloader.refusedAddresses.takeDueProbe(at: now) {
       Task(executorPreference: loop) { await self.probeWithheldAddresses() }
     }
@@ -347,48 +355,41 @@ extension RunningNode: ControlSource {
   nonisolated var history: History { setup.history }
 
   nonisolated(nonsending) func execute(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {
-    let snapshot = await makeStatusInputs().snapshot
-    return try await execute(
-      command, risks: monitor.latest.view(from: snapshot, history: history.log).view.handoverRisks)
+    try await executeOnLoop(command)
   }
 
   /// Commands wait for continuations, which must not resume in the shared thread pool. See ``WorkerThread``.
-  private func execute(_ command: ControlCommand, risks: [VRID: HandoverRisks]) async throws(ControlFailure)
-    -> ControlConfirmation
-  {
-    try await withTaskExecutorPreference(loop) { () async throws(ControlFailure) in
-      try await dispatch(command, risks: risks)
-    }
+  private func executeOnLoop(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {
+    try await withTaskExecutorPreference(loop) { () async throws(ControlFailure) in try await dispatch(command) }
   }
 
-  private func dispatch(_ command: ControlCommand, risks: [VRID: HandoverRisks]) async throws(ControlFailure)
-    -> ControlConfirmation
-  {
+  private func dispatch(_ command: ControlCommand) async throws(ControlFailure) -> ControlConfirmation {
     switch command {
     case .reload(let request): return try await reload(request)
     case .drain(let request):
-      if !request.isForced { try await requireRestartableFiles() }
-      let handler = DrainHandler(context: context, drains: drains, connections: setup.connections, risks: risks)
+      let handler = DrainHandler(
+        context: context, drains: drains, connections: setup.connections, inquiry: inquiry, reloader: reloader)
       return ControlConfirmation(try await handler.drain(request))
     case .resume(let scope):
-      let handler = ResumeHandler(context: context, drains: drains, monitor: monitor, risks: risks)
+      let handler = ResumeHandler(context: context, drains: drains, monitor: monitor, readiness: await view().readiness)
       return ControlConfirmation(try await handler.resume(scope))
     case .move(let successor, let words):
-      return try await MoveHandler(context: context, risks: risks).move(words, to: successor)
+      return try await MoveHandler(context: context, inquiry: inquiry).move(words, to: successor)
     }
   }
 
-  /// A reboot usually follows a drain, and must bring the same vipd back.
-  private func requireRestartableFiles() async throws(ControlFailure) {
-    await reloader.examineDisk()
-    guard let obstacle = reloader.disk.restartObstacle else { return }
-    throw ControlFailure("\(context.name) was not drained: \(obstacle); `vipctl drain --force` drains it anyway")
+  private var inquiry: HandoverInquiry {
+    HandoverInquiry(context: context, view: { await self.view() }, requestRecheck: { self.requestRecheck() })
+  }
+
+  private func view() async -> ClusterView {
+    let inputs: StatusInputs = makeStatusInputs()
+    return await WorkerThread.status.run { inputs.view }
   }
 
   func requestRecheck() {
     let uptime: Duration = .now() - context.startedAt
     monitor.change { $0.requestRecheck(atUptime: uptime) }
-    reloader.disk.request()
     reporter.statusChanged()
   }
 

@@ -9,7 +9,6 @@ import NetworkTypes
 import RouterTypes
 import Status
 import TextOutput
-import VRRP
 
 /// `vipctl drain`. A drained node hands its addresses over, and holds them only if no other node
 /// can. With --force, it holds none.
@@ -18,7 +17,8 @@ struct DrainHandler {
   let drains: DrainStore
   /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
   let connections: ConnectionWorker?
-  let risks: [VRID: HandoverRisks]
+  let inquiry: HandoverInquiry
+  let reloader: Reloader
 
   private var driver: NodeDriver { context.driver }
 
@@ -58,10 +58,10 @@ struct DrainHandler {
     }
     try context.requireRunning()
     guard !request.isForced else { return }
-    if let obstacle = driver.checks.drainObstacle(given: risks) {
-      throw refusal("\(obstacle); \(driver.checks.drainAdvice)")
-    }
-    if let failure = ControlFailure(driver.checks.drainRefusals(given: risks), prefix: refusalPrefix) { throw failure }
+    await reloader.examineDisk()
+    var verdict: HandoverVerdict = try await inquiry.verdict(on: .drain, awaiting: .evidence)
+    if let obstacle = reloader.disk.restartObstacle { verdict.reasons.append(.init(restartObstacle: obstacle)) }
+    guard verdict.isAdmitted else { throw ControlFailure(verdict, prefix: refusalPrefix) }
   }
 
   /// Waits until this node has handed over the virtual routers in `held`. Returns why that has failed; nil on success.

@@ -10,7 +10,7 @@ import VRRP
 /// `vipctl move`, which pins addresses to a node.
 struct MoveHandler {
   let context: NodeContext
-  let risks: [VRID: HandoverRisks]
+  let inquiry: HandoverInquiry
 
   private var driver: NodeDriver { context.driver }
 
@@ -21,16 +21,12 @@ struct MoveHandler {
     -> ControlConfirmation
   {
     try context.requireRunning()
-    let observer = HandoverObserver(driver: driver)
     let moving = try routers(called: words, for: successor)
-    for router in moving {
-      if let obstacle = driver.checks.moveObstacle(router.vrid, to: successor, given: risks) {
-        throw ControlFailure("\(router.name): \(obstacle)")
-      }
-    }
-    let refusals = moving.compactMap { driver.checks.moveRefusal($0.vrid, to: successor, given: risks) }
-    if let failure = ControlFailure(refusals) { throw failure }
+    let command: HandoverGate.Command = .move(moving.map(\.vrid), to: successor)
+    let verdict: HandoverVerdict = try await inquiry.verdict(on: command, awaiting: .evidence)
+    guard verdict.isAdmitted else { throw ControlFailure(verdict) }
 
+    let observer = HandoverObserver(driver: driver)
     context.reporter.logger.notice("moving \(moving.names) to \(successor)")
     context.reporter.publish(.daemon, "an admin is moving \(moving.names) to \(successor)")
     driver.submit(.move(Set(moving.map(\.vrid)), to: successor), at: observer.begin)

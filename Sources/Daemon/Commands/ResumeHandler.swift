@@ -9,7 +9,7 @@ struct ResumeHandler {
   let context: NodeContext
   let drains: DrainStore
   let monitor: SharedMonitor
-  let risks: [VRID: HandoverRisks]
+  let readiness: [VRID: Readiness]
 
   private var driver: NodeDriver { context.driver }
 
@@ -64,19 +64,17 @@ struct ResumeHandler {
     driver.node.routers.filter { isIncluded($0.participation) }.map(\.configuration)
   }
 
-  /// The port of a virtual router's `verify`, if the other nodes find it closed on this node.
-  private func closedPort(in vrid: VRID) -> String? {
-    guard case .closedPort(let port) = risks[vrid]?.standbys[context.name.rawValue] else { return nil }
-    return port
-  }
+  private func ownConcerns(in vrid: VRID) -> [Concern] { readiness[vrid]?[context.name.rawValue] ?? [] }
 
   /// A former holder whose port may still be closed becomes a closed standby. That demotion ends as soon as the port opens.
   private func keepDemotionsOfClosedPorts() {
     for router in routers(where: { $0.lastDemotion?.endsWithResume == true }) {
-      switch risks[router.vrid]?.standbys[context.name.rawValue] {
-      case .closedPort(let port), .unsurveyedPort(let port):
-        driver.submit(.demotion(.closedStandby(port: port), in: router.vrid))
-      default: continue
+      for concern in ownConcerns(in: router.vrid) {
+        switch concern {
+        case .closedPort(let port), .unsurveyedPort(let port):
+          driver.submit(.demotion(.closedStandby(port: port), in: router.vrid))
+        default: continue
+        }
       }
     }
   }
@@ -85,7 +83,8 @@ struct ResumeHandler {
   private func overrule() -> [String] {
     monitor.change { $0.overruleClosedPorts() }
     driver.submit(.overrule)
-    guard let port = driver.node.configurations.lazy.compactMap({ closedPort(in: $0.vrid) }).first else { return [] }
+    let concerns: [Concern] = driver.node.configurations.flatMap { ownConcerns(in: $0.vrid) }
+    guard let port = concerns.compactMap(\.closedPort).first else { return [] }
     let remedy: String = "if clients cannot either, run `vipctl drain`"
     return ["it may now get the address, although no other node can connect to \(port) here (\(remedy))"]
   }

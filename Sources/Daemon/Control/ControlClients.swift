@@ -183,12 +183,13 @@ actor ControlClients {
 
   /// Sends a command to the daemon, one of each kind at a time.
   ///
-  /// - Parameter hangUp: the end of the client's connection. It cancels a reload, because the admin may undo the edit.
+  /// - Parameter hangUp: the end of the client's connection. It cancels a command that still waits for checks, because the
+  ///   admin expects that nothing changes then.
   func start(
     _ command: ControlCommand, respondingTo promise: EventLoopPromise<ControlResponse>, hangUp: EventLoopFuture<Void>
   ) {
     let task: Task<Void, Never> = Task { promise.succeed(await perform(command)) }
-    if case .reload = command { hangUp.whenComplete { _ in task.cancel() } }
+    hangUp.whenComplete { _ in task.cancel() }
   }
 
   private func perform(_ command: ControlCommand) async -> ControlResponse {

@@ -3,11 +3,10 @@ import Failover
 import HostTools
 import NetworkTypes
 import ProblemTypes
+import Status
 
 /// Compares the files on disk with those in effect, and knows what a restart would make of them.
 final class DiskWatch {
-  private static let interval: Duration = .seconds(10)
-
   /// When the last comparison began.
   private(set) var examinedAt: Instant = .now()
   /// Why a restart would fail, or apply what a reload refuses; nil if nothing is known against it.
@@ -62,7 +61,7 @@ final class DiskWatch {
 
   /// Whether ``examine()`` must be called now.
   func takeDueComparison(at now: Instant) -> Bool {
-    guard !isBusy, isRequested || now - examinedAt >= Self.interval else { return false }
+    guard !isBusy, isRequested || now - examinedAt >= ConfigurationStatus.examinationInterval else { return false }
     isBusy = true
     return true
   }
@@ -76,10 +75,11 @@ final class DiskWatch {
     // A reload has come between.
     guard compared.digest == accepted.digest, compared.requiredFiles == accepted.requiredFiles else { return request() }
     examinedAt = begin
-    if found != state { context.reporter.statusChanged() }
+    let obstacle: String? = obstacle(in: found) ?? obstacleOfWithheldAddress
+    if found != state || obstacle != restartObstacle { context.reporter.statusChanged() }
     state = found
     isUnchanged = found == .unchanged
-    restartObstacle = obstacle(in: found) ?? obstacleOfWithheldAddress
+    restartObstacle = obstacle
   }
 
   /// A restart does not end a refusal. The successor may have the same file, and know nothing of the other host.

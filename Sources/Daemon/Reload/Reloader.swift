@@ -9,10 +9,14 @@ import ProblemTypes
 import RouterTypes
 import Status
 import TextOutput
+import VRRP
 
 /// Reads the cluster file again, and tries it. A file that is invalid, or would make things worse, is rejected, and the
 /// current one stays in effect.
 final class Reloader {
+  private static let forceAdvice: String =
+    "if that effect is what you intend, `vipctl reload --force` applies it anyway"
+
   private(set) var isReloading = false
   /// What is in effect.
   private var accepted: LoadedConfiguration
@@ -76,18 +80,21 @@ final class Reloader {
   }
 
   /// - Returns: What has changed, and the file's warnings.
-  nonisolated(nonsending) func reload(_ request: ReloadRequest) async throws(ControlFailure) -> ControlConfirmation {
+  nonisolated(nonsending) func reload(_ request: ReloadRequest, asking inquiry: HandoverInquiry)
+    async throws(ControlFailure) -> ControlConfirmation
+  {
     guard !isReloading else { throw ControlFailure("a reload is already in progress (try again when it has finished)") }
     try context.requireRunning()
     isReloading = true
     defer { isReloading = false }
-    if request.isDryRun { return try await dryRun(request) }
+    if request.isDryRun { return try await dryRun(request, asking: inquiry) }
     do throws(ControlFailure) {
       let loaded = try await source.load()
-      let (plan, findings) = try await trial(of: loaded, request)
+      let (plan, findings) = try await trial(of: loaded, request, asking: inquiry)
       guard plan.verdict != .refused else {
         remember(plan, findings, ofFileOnDisk: loaded.cluster)
-        let cure = "correct that before vipd restarts, and reload again (`vipctl reload --force` applies it anyway)"
+        let force: String = routersLeft(under: loaded.cluster).isEmpty ? " (\(Self.forceAdvice))" : ""
+        let cure: String = "correct that before vipd restarts, and reload again\(force)"
         let causes = plan.refusals.joined(separator: "; ")
         throw ControlFailure("\(source.path) is not applied: \(causes); \(cure)", plan: plan)
       }
@@ -130,7 +137,8 @@ final class Reloader {
 
   /// Throws if the cluster file or a key on disk is unreadable, or differs from the one in effect. A package upgrade
   /// asks this before it restarts vipd, because the restart would fail, or apply an edit that nobody has reloaded.
-  private nonisolated(nonsending) func dryRun(_ request: ReloadRequest) async throws(ControlFailure)
+  private nonisolated(nonsending) func dryRun(_ request: ReloadRequest, asking inquiry: HandoverInquiry)
+    async throws(ControlFailure)
     -> ControlConfirmation
   {
     defer { endTrial() }
@@ -139,7 +147,7 @@ final class Reloader {
       throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
     }
     let loaded = try await source.load(isStaged: request.isStaged)
-    let (plan, findings) = try await trial(of: loaded, request)
+    let (plan, findings) = try await trial(of: loaded, request, asking: inquiry)
     if onDisk == .edited(loaded.cluster) { remember(plan, findings, ofFileOnDisk: loaded.cluster) }
     guard plan.verdict == .unchanged else {
       let isSameFile: Bool = loaded.digest == digest
@@ -160,7 +168,9 @@ final class Reloader {
   /// Runs the file's new checks, and works out what it would do. ``apply(_:withholding:)`` or ``endTrial()`` must follow.
   ///
   /// - Throws: If the running daemon cannot apply the file, even by force.
-  private nonisolated(nonsending) func trial(of loaded: LoadedConfiguration, _ request: ReloadRequest)
+  private nonisolated(nonsending) func trial(
+    of loaded: LoadedConfiguration, _ request: ReloadRequest, asking inquiry: HandoverInquiry
+  )
     async throws(ControlFailure) -> (plan: ReloadPlan, findings: [AddressInUse.Finding])
   {
     let file = loaded.cluster
@@ -168,6 +178,7 @@ final class Reloader {
     try validateAndWidenFilter(file)
     let findings: [AddressInUse.Finding] = await findAddressesInUse(in: file)
     await trackers.checkCandidates(of: file)
+    let departure: String? = try await refusalOfDeparture(under: file, request, asking: inquiry)
     guard !Task.isCancelled else { throw ControlFailure("the reload was interrupted, and has changed nothing") }
     try context.requireRunning()
     // Again, because the host may have changed in the meantime.
@@ -181,7 +192,7 @@ final class Reloader {
     if request.isDryRun { plan.settings = file.settingChanges(since: accepted.cluster) }
     plan.checks = checks.map(\.result)
     plan.refusals = findings.map(\.refusal) + checks.filter(\.makesThingsWorse).map(\.result.text)
-    if let loss = loaded.lossOfKey(since: accepted) { plan.refusals.append(loss) }
+    plan.refusals += [loaded.lossOfKey(since: accepted), departure].compactMap(\.self)
     plan.needsRestart = pendingRestart(for: file) != nil
     plan.warnings = loaded.labeledWarnings
     if loaded.isEquivalent(to: accepted), context.withheldAddresses.isEmpty {
@@ -196,6 +207,31 @@ final class Reloader {
     if hasExcusedFailure { plan.refusals = moves.filter(\.isLoss).map(\.description) }
     plan.verdict = plan.refusals.isEmpty || request.isForced ? .accepted : .refused
     return (plan, findings)
+  }
+
+  /// The virtual routers that this node holds, and that `file` continues without it, with the nodes that stay in each.
+  private func routersLeft(under file: ClusterConfiguration) -> [VRID: Set<String>] {
+    var left: [VRID: Set<String>] = [:]
+    for router in driver.node.routers where router.isActive && !router.isRemoved {
+      let held: Set<IPAddress> = Set(router.configuration.addresses.map(\.ip).filter { !$0.isLinkLocal })
+      let heirs: [ClusterConfiguration.VirtualRouterEntry] = file.virtualRouters.filter { entry in
+        entry.name.rawValue == router.configuration.name || !held.isDisjoint(with: entry.addresses.map(\.ip))
+      }
+      let staying: Set<String> = Set(heirs.flatMap(\.candidates).map(\.node.rawValue))
+      if !heirs.isEmpty, !staying.contains(context.name.rawValue) { left[router.vrid] = staying }
+    }
+    return left
+  }
+
+  /// Why this node should not give away the addresses that `file` takes from it; nil if it may.
+  private nonisolated(nonsending) func refusalOfDeparture(
+    under file: ClusterConfiguration, _ request: ReloadRequest, asking inquiry: HandoverInquiry
+  ) async throws(ControlFailure) -> String? {
+    let left: [VRID: Set<String>] = routersLeft(under: file)
+    guard !left.isEmpty else { return nil }
+    let verdict: HandoverVerdict = try await inquiry.verdict(
+      on: .removal(left, isRollout: request.isStaged), awaiting: request.isForced ? .none : .passingConcerns)
+    return verdict.isAdmitted ? nil : verdict.message
   }
 
   private nonisolated(nonsending) func findAddressesInUse(in file: ClusterConfiguration) async -> [AddressInUse.Finding]

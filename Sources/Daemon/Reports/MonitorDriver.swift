@@ -14,6 +14,7 @@ final class MonitorDriver {
   private let history: History
   private let trackers: TrackerSupervisor
   private let alerts: Alerts
+  private var examineFiles: () -> Void = {}
   /// The ID of the subscription to this node's events.
   private var listener: UInt64 = 0
   /// Whether there was an event since the last update began.
@@ -29,7 +30,8 @@ final class MonitorDriver {
     self.alerts = alerts
   }
 
-  func start() {
+  func start(examineFiles: @escaping () -> Void) {
+    self.examineFiles = examineFiles
     let wake = context.driver.callback { (_: Void) in
       self.hasNews = true
       self.deadline = self.deadline.map { min($0, .now() + ClusterMonitor.minInterval) }
@@ -41,6 +43,7 @@ final class MonitorDriver {
   /// Ends the updates, so that the report that vipd was stopped stays the last one.
   func stop() {
     isStopped = true
+    examineFiles = {}
     deadline = nil
     context.reporter.events.removeListener(listener)
   }
@@ -59,7 +62,7 @@ final class MonitorDriver {
         case .log(let message): logger.log(message)
         case .publish(let event): events.publish(event)
         case .serviceStatus(let line): ServiceManager.notify("STATUS=\(line)")
-        case .report, .demotion, .surveyOutages, .surveyPorts, .recheck, .alert: break
+        case .report, .demotion, .surveyOutages, .surveyPorts, .repeatProbes, .repeatChecks, .alert: break
         }
       }
       return directives
@@ -84,7 +87,11 @@ final class MonitorDriver {
         if !context.isStopping { verifications.surveyOutages(only: Set(names), with: context.helper(.checks)) }
       case .surveyPorts(let liveNodes):
         if !context.isStopping { verifications.surveyPorts(liveNodes: liveNodes, with: context.helper(.checks)) }
-      case .recheck: if !context.isStopping { trackers.recheckAll() }
+      case .repeatProbes:
+        guard !context.isStopping else { continue }
+        verifications.repeatPortSurveys(with: context.helper(.checks))
+        examineFiles()
+      case .repeatChecks: if !context.isStopping { trackers.recheckAll() }
       case .record, .log, .publish, .serviceStatus: break
       }
     }

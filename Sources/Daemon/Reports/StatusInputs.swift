@@ -34,6 +34,7 @@ struct StatusInputs: Sendable {
 
   private var file: ConfigurationStatus
   private let filesExaminedAt: Instant
+  private let isReloading: Bool
   private let publicDigest: PublicDigest
   /// The problem that the cluster file does not name this node; nil if the file names it.
   private let absence: Problem?
@@ -68,6 +69,7 @@ struct StatusInputs: Sendable {
       rejected: errors?.joined(separator: "\n"))
     file.restartObstacle = reloader.disk.restartObstacle
     filesExaminedAt = reloader.disk.examinedAt
+    isReloading = reloader.isReloading
     publicDigest = reloader.publicDigest
     absence = reloader.absence
     let diskProblems: [Problem] = reloader.disk.problems(wasReloadRejected: reloader.lastRejection != nil)
@@ -87,8 +89,11 @@ struct StatusInputs: Sendable {
     snapshot.hooks = hookStatuses
     snapshot.verifyLogs = verifyLogs
     snapshot.filesExaminedAt = filesExaminedAt - startedAt
+    snapshot.isReloading = isReloading
     return snapshot
   }
+
+  var view: ClusterView { monitor.latest.view(from: snapshot, history: setup.history.log).view }
 
   var readout: Readout {
     let snapshot = snapshot

@@ -117,10 +117,9 @@ final class TrackerSupervisor {
     }
   }
 
-  /// Runs all health checks and port surveys now.
+  /// Runs all health checks now.
   func recheckAll() {
     for tracker in running.values { context.helper(HelperKind(for: tracker.check)).recheck(tracker.jobID) }
-    verifications.repeatPortSurveys(with: context.helper(.checks))
   }
 
   func stopAll() {
@@ -266,6 +265,8 @@ final class TrackerSupervisor {
     let hasOtherPoll: Bool =
       last?.poll?.hasPassed != result.poll?.hasPassed || last?.poll?.quorum != result.poll?.quorum
     let isPollNews = tracker.recheckRequestedAt != nil || hasOtherPoll
+    // The other nodes must know of a failed run that `fall` tolerates.
+    if (tracker.lastReport?.failures == 0) != (report.failures == 0) { context.reporter.statusChanged() }
     guard hasFlipped || hasOtherEffect || isPollNews else { return }
     if let begin = result.poll?.begin { _ = running[report.name]?.recheckRequestedAt.takeIfDue(at: begin) }
     if hasFlipped { running[report.name]?.since = .now() }

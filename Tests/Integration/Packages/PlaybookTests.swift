@@ -70,6 +70,11 @@ struct PlaybookTests {
       #expect(!hook.status.isSuccess && hook.output.contains("not ready after"), "\(hook.output)")
       for host in hosts { #expect(try host.must("cat", "/etc/vipd/vipd.yaml") == changed) }
 
+      // The broken file of the last host stops `vipctl wait` on the first one, but not the play that repairs it.
+      try hosts[1].write(changed + "nonsense: [\n", to: "/etc/vipd/vipd.yaml")
+      let late = try control.play(changed)
+      #expect(try late.status.isSuccess && hosts[1].must("cat", "/etc/vipd/vipd.yaml") == changed, "\(late.output)")
+
       // The play repairs such files, also on a drained node. The cluster is CRITICAL until the last node has its file.
       try hosts[0].write(checking("/missing"), to: "/etc/vipd/vipd.yaml")
       _ = try hosts[0].must("sh", "-c", "vipctl reload --force && vipctl drain")

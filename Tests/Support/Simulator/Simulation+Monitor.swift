@@ -54,7 +54,7 @@ extension Simulation {
         }
       case .demotion(let demotion, let vrid):
         if !hosts[node].isStopping { handle(.demotion(demotion, in: vrid), on: node) }
-      case .recheck, .alert, .log, .publish, .serviceStatus: break
+      case .repeatProbes, .repeatChecks, .alert, .log, .publish, .serviceStatus: break
       }
     }
   }

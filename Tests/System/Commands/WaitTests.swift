@@ -47,10 +47,10 @@ struct WaitTests {
     try await Cluster.with(ClusterFile(trackers: ["app": check], more: ["preempt: false"]), on: .lan(nodes: 2)) {
       cluster in
       try cluster.command("wait", "--timeout", "30s", on: "n1")
-      for (node, reason) in [("n1", "the last run of app has failed"), ("n2", "the checks of n2 have not all passed")] {
+      for (node, reason) in [("n1", "n1 is not ready"), ("n2", "n2 is next, but not ready")] {
         try cluster[node].perform("touch /run/broken")
         let run = try cluster.vipctl("wait", "--timeout", "4s", on: "n1")
-        #expect(run.status == .exited(1) && run.output.contains(reason), "\(run)")
+        #expect(run.status == .exited(1) && run.output.contains("\(reason): the last run of app has failed"), "\(run)")
         try cluster[node].perform("rm /run/broken")
         try cluster.command("wait", "--timeout", "30s", on: "n1")
       }

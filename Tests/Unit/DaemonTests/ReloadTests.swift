@@ -165,7 +165,9 @@ import VRRP
     let file = Harness.clusterFile()
     let line = try #require(file.split(separator: "\n").first { $0.contains("name: n1") })
     harness.rewriteFile(file.replacing(line + "\n", with: ""))
-    let answer = try await harness.runningNode.reloadResult().get()
+    let refusal = await #expect(throws: ControlFailure.self) { try await harness.runningNode.reloadResult().get() }
+    #expect(refusal?.error.contains("no other node can take over") == true)
+    let answer = try await harness.runningNode.execute(.reload(ReloadRequest(isForced: true))).message
     #expect(answer.contains("ingress removed; ") && answer.contains("does not name n1"))
     harness.hear(from: "10.0.0.2", priority: AdvertisedPriority(fieldValue: 150))
     try await eventually("it has left") { await harness.runningNode.status().virtualRouters.isEmpty }

@@ -33,8 +33,7 @@ struct DemotedSuccessorTests {
     var harness = pairWithoutIPv6(step: 51)
     harness.tell(Self.standby, .tracker("proxy", isUp: isProxyUp))
     harness.run(for: .seconds(2))
-    let node = try #require(harness.hosts[Self.holder].node)
-    let obstacle = CommandChecks(of: node, at: harness.now).moveObstacle(vrid(12), to: "n2", given: [:])
+    let obstacle = try harness.verdict(on: .move([vrid(12)], to: "n2")).cause
     let expected = isProxyUp ? "n2 is demoted" : "n2 is drained or unhealthy"
     #expect(obstacle == expected)
   }

@@ -89,8 +89,8 @@ struct NetworkFormatTests {
   @Test("A status with a request for a recheck, the response to another node's request, and the latest alert")
   func recheck() throws {
     let message = try reportMessage("hellos-recheck")
-    #expect(message.recheck?.request == .milliseconds(18_415))
-    #expect(message.recheck?.responses == ["n2": .milliseconds(17_276)])
+    #expect(message.recheck.request == .milliseconds(18_415))
+    #expect(message.recheck.responses == ["n2": .milliseconds(17_276)])
     #expect(message.lastAlert == LastAlert(digest: 17_812_343_560_193_476_406, deliveries: 2))
   }
 
@@ -144,8 +144,8 @@ struct NetworkFormatTests {
     #expect(status.cluster == "lab" && status.node == "n1" && status.uptime == .milliseconds(uptime))
     #expect(status.drain?.remaining == .milliseconds(remaining))
     #expect(status.virtualRouters.map(\.effectivePriority) == [232, 240])
-    #expect(status.freshness?.requestedAt == .milliseconds(18_415))
-    #expect(status.freshness?.recheckedAt.keys.sorted() == ["n1", "n2", "n3"])
+    #expect(status.freshness.requestedAt == .milliseconds(18_415))
+    #expect(status.freshness.recheckedAt.keys.sorted() == ["n1", "n2", "n3"])
     try expect(status, isWrittenAs: text)
   }
 }

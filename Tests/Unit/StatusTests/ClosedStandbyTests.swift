@@ -122,7 +122,7 @@ struct ClosedStandbyTests {
     #expect(local.report.received == local.report)
     let view = clusterView(local, reports: ["swarm2": report(priority: 150), "swarm3": report(priority: 100)])
     #expect(view.summary.addresses[0].isReady == isOpen)
-    #expect(view.handoverRisks.values.flatMap(\.standbys.keys) == (isOpen ? [] : ["swarm2"]))
+    #expect(view.refusedNodes == (isOpen ? [] : ["swarm2"]))
   }
 }
 

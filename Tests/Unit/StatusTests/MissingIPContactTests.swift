@@ -53,7 +53,7 @@ struct MissingIPContactTests {
     let problems = view.summary.problems.filter { $0.kind != .silentNode }
     #expect(problems.map { $0.text.contains(row.blame) } == [true], "\(problems)")
     #expect(view.summary.addresses[0].isReady == !row.isRefused)
-    #expect(view.handoverRisks.values.flatMap(\.standbys.keys) == (row.isRefused ? ["swarm2"] : []))
+    #expect(view.refusedNodes == (row.isRefused ? ["swarm2"] : []))
   }
 
   @Test("A link between two holders is one problem")

@@ -104,8 +104,8 @@ struct PortSurveyTests {
     let view = Situation().view
     #expect(view.summary.level == .ok)
     #expect(view.summary.addresses[0].nextInWords == "swarm2, not ready: port 443 is closed")
-    #expect(
-      view.handoverRisks.values.first == .init(standbys: ["swarm2": .closedPort("port 443")], alternatives: ["swarm3"]))
+    let readiness = view.summary.addresses[0].readiness
+    #expect(readiness.concerns == ["swarm2": [.closedPort(port: "port 443")]] && readiness.alternatives == ["swarm3"])
   }
 
   static let riskRows: [Row] = [
@@ -119,7 +119,7 @@ struct PortSurveyTests {
 
   @Test("A closed port is a risk only if the holder's is open", arguments: riskRows)
   func risk(_ row: Row) {
-    #expect(row.situation.view.handoverRisks.values.flatMap(\.standbys.keys) == (row.applies ? ["swarm2"] : []))
+    #expect(row.situation.view.refusedNodes == (row.applies ? ["swarm2"] : []))
   }
 
   @Test("The line about a drained node says if its port is closed, which is neither a new problem nor an alert")
@@ -181,7 +181,7 @@ struct PortSurveyTests {
 
   @Test("Clients may depend on the last healthy node whose port is open", arguments: lastOpenRows)
   func lastOpenNode(_ row: Row) {
-    let closed = row.situation.view.handoverRisks.values.first?.closedPeers
+    let closed = row.situation.view.summary.addresses[0].readiness.closedPeers
     #expect(closed?.nodes.first == (row.applies ? "swarm2" : nil))
   }
 
@@ -198,8 +198,8 @@ struct PortSurveyTests {
       pair.local.elections[0].memberRoles[node] = MemberRole(state: .backup, since: .seconds(seconds))
       pair.successor.report.roles[0].reachability?.portSurvey = nil
     }
-    let risk = pair.view.handoverRisks.values.first?.standbys["swarm2"]
-    #expect(risk == (seconds < 3 ? .unsurveyedPort("port 443") : nil))
+    let concerns = pair.view.summary.addresses[0].readiness["swarm2"]
+    #expect(concerns == (seconds < 3 ? [.unsurveyedPort(port: "port 443")] : []))
   }
 
   @Test("An address that `verify` has never reached is only unverified, unless something else is wrong with it")

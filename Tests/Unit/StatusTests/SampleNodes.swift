@@ -62,6 +62,16 @@ func report(
   return ClusterView.KnownReport(report: report, age: age, unchanged: unchanged)
 }
 
+extension ClusterView {
+  /// The nodes that `drain` and `move` would refuse for another reason than their health.
+  var refusedNodes: [String] {
+    let readiness = summary.addresses[0].readiness
+    return readiness.concerns.keys.sorted().filter {
+      readiness.obstacles(of: $0, to: .handover).contains { !$0.isUnfit }
+    }
+  }
+}
+
 extension NodeReport {
   /// The report as another node decodes it.
   var received: NodeReport? { ReportMessage(decoding: ReportMessage(report: self).encoded)?.report }

@@ -1,5 +1,4 @@
 import Failover
-import ProblemTypes
 import Testing
 
 @testable import Status
@@ -18,9 +17,9 @@ struct WaitReasonTests {
     /// How long after its begin it has asked for a recheck; nil if it could not.
     var requestDelay: Duration? = .zero
     var responders = ["swarm1", "swarm2", "swarm3"]
-    var olderNodes: [String] = []
+    /// The nodes that have responded only with their probes.
+    var probers: [String] = []
     var filesAge: Duration = .zero
-    var reportsFreshness = true
     var plainNodes: [String] = []
 
     var reasons: [WaitReason] {
@@ -35,11 +34,13 @@ struct WaitReasonTests {
       let earlier = begin - .seconds(30)
       let request = requestDelay.map { begin + $0 } ?? earlier
       func recheck(of node: String) -> Rechecks.Message {
-        Rechecks.Message(request: request, responses: ["swarm1": responders.contains(node) ? request : earlier])
+        Rechecks.Message(
+          request: request, responses: ["swarm1": responders.contains(node) ? request : earlier],
+          probeResponses: ["swarm1": probers.contains(node) ? request : earlier])
       }
       local.recheck = recheck(of: "swarm1")
       var reports = reports
-      for node in reports.keys where !olderNodes.contains(node) { reports[node]?.recheck = recheck(of: node) }
+      for node in reports.keys { reports[node]?.recheck = recheck(of: node) }
       let view = clusterView(local, reports: reports)
       let freshness = view.freshness(maxRegularAge: .seconds(13), filesExaminedAt: local.uptime - filesAge)
       var router = VirtualRouterStatus(
@@ -51,7 +52,7 @@ struct WaitReasonTests {
       return NodeStatus(
         cluster: "c", node: "swarm1", version: "", uptime: local.uptime, virtualRouters: [router], trackers: trackers,
         peers: [], nodes: view.nodes, summary: view.summary, configuration: local.file, pid: 1, drain: drain,
-        freshness: reportsFreshness ? freshness : nil)
+        freshness: freshness)
     }
 
     mutating func follow(_ holder: String, successor: String) {
@@ -95,6 +96,9 @@ struct WaitReasonTests {
     }
   }
 
+  static func ofSuccessor(_ concern: Concern) -> WaitReason { .concern(concern, of: "swarm2", isNext: true) }
+  static func ofOwnNode(_ concern: Concern) -> WaitReason { .concern(concern, of: "swarm1", isNext: false) }
+
   static let silence: String = "swarm2 and swarm3 do not answer"
   static let rows: [Row] = [
     Row("all is well", []) { _ in },
@@ -102,7 +106,7 @@ struct WaitReasonTests {
     Row("this node is drained", [.drained]) { $0.drain = DrainStatus(forced: false, remaining: nil) },
     Row("a third node is drained", []) { $0.reports["swarm3"] = report(priority: 1, isDrained: true) },
     Row("a third node is dead", []) { $0.reports["swarm3"] = report(priority: 100, age: .seconds(60)) },
-    Row("the successor is drained", [.noStandby(.notReady(node: "swarm2", reason: "it is drained"))]) {
+    Row("the successor is drained", [ofSuccessor(.unfit(fault: "it is drained"))]) {
       $0.reports["swarm2"] = report(priority: 1, isDrained: true)
     },
     Row("a third node is not heard yet", [.noReport(from: "swarm3")]) {
@@ -123,7 +127,7 @@ struct WaitReasonTests {
     Row("this node's service is down", [.ownFault("db fails")]) { $0.failOwnCheck(isPrimaryCheck: false) },
     Row("this node is a replica", []) { $0.failOwnCheck(isPrimaryCheck: true) },
     Row("a failback is pending", [.failback(to: "swarm3")]) { $0.outlook.failback = "swarm3" },
-    Row("the successor is on probation", [.probation(of: "swarm2")]) { $0.outlook.isSuccessorOnProbation = true },
+    Row("the successor is on probation", [ofSuccessor(.probation)]) { $0.outlook.isSuccessorOnProbation = true },
     Row("verify has no result", [.unverified]) { $0.verify(.unknown) },
     Row("verify fails", [.notServed(.unreachable)]) { $0.verify(.unreachable) },
     Row("verify succeeds", []) { $0.verify(.reachable) },
@@ -134,32 +138,44 @@ struct WaitReasonTests {
     Row("the observer has lost its route", [.unverified]) {
       $0.reports["swarm2"]?.report.roles[0].reachability = Reachability(detail: "it has no route", hasSucceeded: true)
     },
-    Row("a vipd of version 0.12", [.oldVersion]) { $0.reportsFreshness = false },
-    Row("the successor has lost its route", [.lostRoute(on: "swarm2")]) { $0.loseRoute(on: "swarm2", .lasting) },
-    Row("it has just lost it", [.lostRoute(on: "swarm2")]) { $0.loseRoute(on: "swarm2", .brief) },
+    Row("the successor has lost its route", [ofSuccessor(.lostRoute(gap: .lasting))]) {
+      $0.loseRoute(on: "swarm2", .lasting)
+    },
+    Row("it has just lost it", [ofSuccessor(.lostRoute(gap: .brief))]) { $0.loseRoute(on: "swarm2", .brief) },
     Row("a third node has lost it", []) { $0.loseRoute(on: "swarm3", .lasting) },
-    Row("the holder has lost it", [.lostRoute(on: "swarm1")]) {
+    Row("the holder has lost it", [ofOwnNode(.lostRoute(gap: .lasting))]) {
       $0.local.report.roles[0].routeGaps = [.ipv4: .lasting]
     },
     Row("both have lost it", []) {
       $0.loseRoute(on: "swarm2", .lasting)
       $0.local.report.roles[0].routeGaps = [.ipv4: .lasting]
     },
-    Row("they have lost different ones", [.lostRoute(on: "swarm1")]) {
+    Row("they have lost different ones", [ofOwnNode(.lostRoute(gap: .lasting))]) {
       $0.loseRoute(on: "swarm2", .lasting)
       $0.local.report.roles[0].routeGaps = [.ipv6: .lasting]
     },
-    Row("the successor's demotion has expired", [.unprovenRepair(of: "swarm2")]) {
+    Row("the successor's demotion has expired", [ofSuccessor(.unprovenRepair)]) {
       $0.reports["swarm2"]?.report.roles[0].isRepairUnproven = true
     },
     Row("a third node's demotion has expired", []) { $0.reports["swarm3"]?.report.roles[0].isRepairUnproven = true },
-    Row("the file on disk is invalid", [.restartObstacle("invalid")]) { $0.local.file.restartObstacle = "invalid" },
-    Row("the file was examined before the command", [.unexaminedFiles]) { $0.filesAge = .seconds(2) },
-    Row("`fall` tolerates the last run", [.ownFault("the last run of db has failed")]) {
-      $0.trackers = [TrackerStatus(name: "db", kind: "script", up: true, weight: nil, since: .zero, detail: "")]
-      $0.trackers[0].isFalling = true
+    Row("the file on disk is invalid", [.restartObstacle("invalid", on: nil)]) {
+      $0.local.file.restartObstacle = "invalid"
     },
-    Row("this third node's port is closed", [.ownFault("no other node can connect to its port")]) {
+    Row("a third node's file is", [.restartObstacle("invalid", on: "swarm3")]) {
+      $0.reports["swarm3"]?.report.restartObstacle = "invalid"
+    },
+    Row("a drained node has a bad file, an unchecked service, and does not respond", []) {
+      $0.reports["swarm3"] = report(priority: 1, isDrained: true)
+      $0.reports["swarm3"]?.report.restartObstacle = "invalid"
+      $0.reports["swarm3"]?.report.roles[0].impact = .unknown
+      $0.reports["swarm3"]?.report.roles[0].reachability = Reachability(result: .reachable, hasSucceeded: true)
+      $0.responders = ["swarm1", "swarm2"]
+    },
+    Row("the file was examined before the command", [.unexaminedFiles]) { $0.filesAge = .seconds(2) },
+    Row("`fall` tolerates the last run", [ofOwnNode(.failedRun(check: "db"))]) {
+      $0.local.report.roles[0].failedRun = "db"
+    },
+    Row("this third node's port is closed", [ofOwnNode(.closedPort(port: "the port"))]) {
       $0.follow("swarm2", successor: "swarm3")
       $0.local.elections[0].failsOver = true
       $0.reports["swarm3"]?.report.roles[0].reachability = Reachability(
@@ -170,20 +186,18 @@ struct WaitReasonTests {
       $0.responders = ["swarm1", "swarm3"]
       $0.waited = .seconds(300)
     },
-    Row("a third node has not", []) { $0.responders = ["swarm1", "swarm2"] },
-    Row("a third node with verify has not", [.oldEvidence(of: "swarm3")]) {
+    Row("a third node has not read its file again", [.oldEvidence(of: "swarm3")]) {
       $0.responders = ["swarm1", "swarm2"]
-      $0.reports["swarm3"]?.report.roles[0].reachability = Reachability(result: .reachable, hasSucceeded: true)
     },
-    Row("the successor runs 0.12", [.oldEvidence(of: "swarm2")]) {
-      $0.olderNodes = ["swarm2"]
-      $0.waited = .seconds(13)
+    Row("its checks do not matter", []) {
+      $0.responders = ["swarm1", "swarm2"]
+      $0.probers = ["swarm3"]
     },
-    Row("it has had time for its regular results", []) {
-      $0.olderNodes = ["swarm2"]
-      $0.waited = .seconds(14)
+    Row("the successor's do", [.oldEvidence(of: "swarm2")]) {
+      $0.responders = ["swarm1", "swarm3"]
+      $0.probers = ["swarm2"]
     },
-    Row("the command cannot ask", [.oldEvidence(of: "swarm1"), .oldEvidence(of: "swarm2")]) { $0.requestDelay = nil },
+    Row("the command cannot ask", ["swarm1", "swarm2", "swarm3"].map(WaitReason.oldEvidence)) { $0.requestDelay = nil },
     Row("it has waited for the regular results", []) {
       $0.requestDelay = nil
       $0.waited = .seconds(14)
@@ -213,17 +227,14 @@ struct WaitReasonTests {
     #expect(facts.reasons == row.expected)
   }
 
-  @Test(
-    "The results of 0.12 are new after two runs of each check and a survey, unless its file is edited",
-    arguments: [(2, 13, false, true), (1, 13, false, false), (2, 5, false, false), (2, 13, true, false)])
-  func regularResults(runs: Int, seconds: Int, isEdited: Bool, areNew: Bool) {
+  @Test("`resume` waits for a new survey, unless clients get no service", arguments: [true, false])
+  func resume(isServed: Bool) {
     var facts = Facts()
-    facts.trackers = [TrackerStatus(name: "db", kind: "script", up: true, weight: nil, since: .zero, detail: "")]
-    let first = facts.status
-    facts.trackers[0].checks = runs
-    facts.local.uptime += .seconds(seconds)
-    var status = facts.status
-    if isEdited { status.health.problems = [Problem(.notReloaded, "edited")] }
-    #expect(status.hasRegularResults(since: first) == areNew)
+    facts.follow("swarm2", successor: "swarm3")
+    facts.responders = []
+    facts.reports["swarm3"]?.report.roles[0].reachability = Reachability(
+      result: isServed ? .reachable : .unreachable, hasSucceeded: true,
+      portSurvey: PortSurvey(openNodes: ["swarm1"], closedNodes: []))
+    #expect(facts.status.awaitsPortSurvey(since: facts.local.uptime - facts.waited) == isServed)
   }
 }

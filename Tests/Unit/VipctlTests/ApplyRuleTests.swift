@@ -3,6 +3,7 @@ import Glibc
 import Simulator
 import Status
 import Testing
+import TextOutput
 
 @testable import ControlTool
 
@@ -37,10 +38,11 @@ struct ApplyRuleTests {
   }
 
   @Test(
-    "Nodes that leave change first, then standbys, holders, and added nodes",
+    "Nodes that leave change first, a holder last among them; then standbys, holders, and added nodes",
     arguments: [
       ([1, 2, 3], nil, 1, [3, 2, 1]), ([1, 2, 3], nil, 3, [2, 1, 3]), ([2, 3], nil, 1, [1, 3, 2]),
-      ([4, 1, 2], nil, 2, [3, 1, 2, 4]), ([1, 2, 3], [2, 3], 1, [1, 3, 2]),
+      ([4, 1, 2], nil, 2, [3, 1, 2, 4]), ([1, 2, 3], [2, 3], 1, [1, 3, 2]), ([3], nil, 2, [1, 2, 3]),
+      ([2, 3], [3], 1, [2, 1, 3]),
     ] as [([Int], [Int]?, Int, [Int])])
   func order(nodes: [Int], members: [Int]?, holder: Int, expected: [Int]) throws {
     #expect(
@@ -182,6 +184,18 @@ struct ApplyRuleTests {
 
     rollout = self.rollout(of: try Self.nodes(under: Self.file([2, 3])), isForced: true)
     #expect(!play(&rollout).contains(.install(on: "n3")) && rollout.failure?.contains("still holds") == true)
+  }
+
+  @Test("Each side recognizes the first message of 0.13, and refuses it")
+  func olderSide() throws {
+    guard case .ready(let ofAgent) = try JSON.decode(ApplyResponse.self, from: #"{"ready":{}}"#.utf8),
+      case .open(_, let ofAdmin) = try JSON.decode(ApplyRequest.self, from: #"{"open":{"path":"/a"}}"#.utf8)
+    else { throw CommandFailure("the messages differ") }
+    for revision in [ofAgent, ofAdmin] {
+      let failure = #expect(throws: CommandFailure.self) { try ApplyProtocol.require(revision) }
+      #expect("\(try #require(failure))".contains("finish the upgrade"))
+    }
+    try ApplyProtocol.require(ApplyProtocol.revision)
   }
 
   @Test("A line beyond the limit is refused, and a profile's text is no message")

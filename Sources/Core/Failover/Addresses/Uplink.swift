@@ -26,6 +26,6 @@ public enum DefaultRoute: Sendable, Hashable {
 }
 
 /// How long a default route has been gone. A DHCP client or a network manager ends a brief gap by itself.
-public enum RouteGap: Sendable, Hashable, Comparable {
+public enum RouteGap: Sendable, Hashable, Comparable, Codable {
   case brief, lasting
 }

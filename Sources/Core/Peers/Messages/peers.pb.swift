@@ -656,57 +656,98 @@ public nonisolated struct WireStatusPart: Sendable {
 /// What a node says about itself for people. The election never reads it, but a holder with `failover: true` may demote
 /// itself because of it. The fields mean the same as those of `GET /v1/status`, and times in texts have the form
 /// 2026-03-01T12:00:00.250Z.
-public nonisolated struct WireStatus: Sendable {
+public nonisolated struct WireStatus: @unchecked Sendable {
   // SwiftProtobuf.Message conformance is added in an extension below. See the
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  public var version: String = String()
+  public var version: String {
+    get {_storage._version}
+    set {_uniqueStorage()._version = newValue}
+  }
 
-  public var fileDigest: String = String()
+  public var fileDigest: String {
+    get {_storage._fileDigest}
+    set {_uniqueStorage()._fileDigest = newValue}
+  }
 
-  public var isHealthy: Bool = false
+  public var isHealthy: Bool {
+    get {_storage._isHealthy}
+    set {_uniqueStorage()._isHealthy = newValue}
+  }
 
-  public var isDrained: Bool = false
+  public var isDrained: Bool {
+    get {_storage._isDrained}
+    set {_uniqueStorage()._isDrained = newValue}
+  }
 
   /// Set in the last status of a vipd that was stopped cleanly.
-  public var isStopped: Bool = false
+  public var isStopped: Bool {
+    get {_storage._isStopped}
+    set {_uniqueStorage()._isStopped = newValue}
+  }
 
-  public var problems: [WireStatus.Problem] = []
+  public var problems: [WireStatus.Problem] {
+    get {_storage._problems}
+    set {_uniqueStorage()._problems = newValue}
+  }
 
-  public var trackers: [WireStatus.Tracker] = []
+  public var trackers: [WireStatus.Tracker] {
+    get {_storage._trackers}
+    set {_uniqueStorage()._trackers = newValue}
+  }
 
-  public var roles: [WireStatus.Role] = []
+  public var roles: [WireStatus.Role] {
+    get {_storage._roles}
+    set {_uniqueStorage()._roles = newValue}
+  }
 
-  public var moves: [WireStatus.Move] = []
+  public var moves: [WireStatus.Move] {
+    get {_storage._moves}
+    set {_uniqueStorage()._moves = newValue}
+  }
 
-  public var transitions: [WireStatus.Transition] = []
+  public var transitions: [WireStatus.Transition] {
+    get {_storage._transitions}
+    set {_uniqueStorage()._transitions = newValue}
+  }
 
   /// Entries with `has_standby`.
-  public var standbyChanges: [WireStatus.Move] = []
+  public var standbyChanges: [WireStatus.Move] {
+    get {_storage._standbyChanges}
+    set {_uniqueStorage()._standbyChanges = newValue}
+  }
 
-  /// Absent in version 0.12, which responds to no request.
   public var recheck: WireStatus.Recheck {
-    get {_recheck ?? WireStatus.Recheck()}
-    set {_recheck = newValue}
+    get {_storage._recheck ?? WireStatus.Recheck()}
+    set {_uniqueStorage()._recheck = newValue}
   }
   /// Returns true if `recheck` has been explicitly set.
-  public var hasRecheck: Bool {self._recheck != nil}
+  public var hasRecheck: Bool {_storage._recheck != nil}
   /// Clears the value of `recheck`. Subsequent reads from it will return its default value.
-  public mutating func clearRecheck() {self._recheck = nil}
+  public mutating func clearRecheck() {_uniqueStorage()._recheck = nil}
 
   /// A hash of the level, holders, and problems in the latest alert that this run of vipd has begun to send, and how many
   /// it has delivered. If they change, the node that sends the cluster's alerts may have to repeat its own.
   public var alertDigest: UInt64 {
-    get {_alertDigest ?? 0}
-    set {_alertDigest = newValue}
+    get {_storage._alertDigest ?? 0}
+    set {_uniqueStorage()._alertDigest = newValue}
   }
   /// Returns true if `alertDigest` has been explicitly set.
-  public var hasAlertDigest: Bool {self._alertDigest != nil}
+  public var hasAlertDigest: Bool {_storage._alertDigest != nil}
   /// Clears the value of `alertDigest`. Subsequent reads from it will return its default value.
-  public mutating func clearAlertDigest() {self._alertDigest = nil}
+  public mutating func clearAlertDigest() {_uniqueStorage()._alertDigest = nil}
 
-  public var alertDeliveries: UInt64 = 0
+  public var alertDeliveries: UInt64 {
+    get {_storage._alertDeliveries}
+    set {_uniqueStorage()._alertDeliveries = newValue}
+  }
+
+  /// Why a restart with the files on disk would fail, or apply what a reload refuses.
+  public var restartObstacle: String {
+    get {_storage._restartObstacle}
+    set {_uniqueStorage()._restartObstacle = newValue}
+  }
 
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -787,7 +828,7 @@ public nonisolated struct WireStatus: Sendable {
 
   }
 
-  /// `vipctl wait` asks all nodes to repeat their health checks and probes. A request is named by the uptime at which its
+  /// A command asks all nodes to repeat their health checks and probes. A request is named by the uptime at which its
   /// node has made it, in milliseconds.
   public nonisolated struct Recheck: Sendable {
     // SwiftProtobuf.Message conformance is added in an extension below. See the
@@ -799,6 +840,9 @@ public nonisolated struct WireStatus: Sendable {
 
     /// For each node, the latest request that is older than all good results in this status.
     public var responses: [WireStatus.Recheck.Response] = []
+
+    /// Likewise, but without the health checks: only `verify`, the port surveys, and `restart_obstacle` count.
+    public var probeResponses: [WireStatus.Recheck.Response] = []
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -983,6 +1027,12 @@ public nonisolated struct WireStatus: Sendable {
       set {_uniqueStorage()._newAddresses = newValue}
     }
 
+    /// A health check whose last run has failed, although it still counts as passing.
+    public var failedRun: String {
+      get {_storage._failedRun}
+      set {_uniqueStorage()._failedRun = newValue}
+    }
+
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
     public init() {}
@@ -1154,8 +1204,7 @@ public nonisolated struct WireStatus: Sendable {
 
   public init() {}
 
-  fileprivate var _recheck: WireStatus.Recheck? = nil
-  fileprivate var _alertDigest: UInt64? = nil
+  fileprivate var _storage = _StorageClass.defaultInstance
 }
 
 /// The content of one envelope: a part of the list of TCP connections that the sender serves.
@@ -1927,98 +1976,167 @@ nonisolated extension WireStatusPart: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Status"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0\u{3}standby_changes\0\u{1}recheck\0\u{3}alert_digest\0\u{3}alert_deliveries\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0\u{3}standby_changes\0\u{1}recheck\0\u{3}alert_digest\0\u{3}alert_deliveries\0\u{3}restart_obstacle\0")
+
+  fileprivate class _StorageClass {
+    var _version: String = String()
+    var _fileDigest: String = String()
+    var _isHealthy: Bool = false
+    var _isDrained: Bool = false
+    var _isStopped: Bool = false
+    var _problems: [WireStatus.Problem] = []
+    var _trackers: [WireStatus.Tracker] = []
+    var _roles: [WireStatus.Role] = []
+    var _moves: [WireStatus.Move] = []
+    var _transitions: [WireStatus.Transition] = []
+    var _standbyChanges: [WireStatus.Move] = []
+    var _recheck: WireStatus.Recheck? = nil
+    var _alertDigest: UInt64? = nil
+    var _alertDeliveries: UInt64 = 0
+    var _restartObstacle: String = String()
+
+      // This property is used as the initial default value for new instances of the type.
+      // The type itself is protecting the reference to its storage via CoW semantics.
+      // This will force a copy to be made of this reference when the first mutation occurs;
+      // hence, it is safe to mark this as `nonisolated(unsafe)`.
+      static nonisolated(unsafe) let defaultInstance = _StorageClass()
+
+    private init() {}
+
+    init(copying source: _StorageClass) {
+      _version = source._version
+      _fileDigest = source._fileDigest
+      _isHealthy = source._isHealthy
+      _isDrained = source._isDrained
+      _isStopped = source._isStopped
+      _problems = source._problems
+      _trackers = source._trackers
+      _roles = source._roles
+      _moves = source._moves
+      _transitions = source._transitions
+      _standbyChanges = source._standbyChanges
+      _recheck = source._recheck
+      _alertDigest = source._alertDigest
+      _alertDeliveries = source._alertDeliveries
+      _restartObstacle = source._restartObstacle
+    }
+  }
+
+  fileprivate mutating func _uniqueStorage() -> _StorageClass {
+    if !isKnownUniquelyReferenced(&_storage) {
+      _storage = _StorageClass(copying: _storage)
+    }
+    return _storage
+  }
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
-    while let fieldNumber = try decoder.nextFieldNumber() {
-      // The use of inline closures is to circumvent an issue where the compiler
-      // allocates stack space for every case branch when no optimizations are
-      // enabled. https://github.com/apple/swift-protobuf/issues/1034
-      switch fieldNumber {
-      case 1: try { try decoder.decodeSingularStringField(value: &self.version) }()
-      case 2: try { try decoder.decodeSingularStringField(value: &self.fileDigest) }()
-      case 3: try { try decoder.decodeSingularBoolField(value: &self.isHealthy) }()
-      case 4: try { try decoder.decodeSingularBoolField(value: &self.isDrained) }()
-      case 5: try { try decoder.decodeSingularBoolField(value: &self.isStopped) }()
-      case 6: try { try decoder.decodeRepeatedMessageField(value: &self.problems) }()
-      case 7: try { try decoder.decodeRepeatedMessageField(value: &self.trackers) }()
-      case 8: try { try decoder.decodeRepeatedMessageField(value: &self.roles) }()
-      case 9: try { try decoder.decodeRepeatedMessageField(value: &self.moves) }()
-      case 10: try { try decoder.decodeRepeatedMessageField(value: &self.transitions) }()
-      case 11: try { try decoder.decodeRepeatedMessageField(value: &self.standbyChanges) }()
-      case 12: try { try decoder.decodeSingularMessageField(value: &self._recheck) }()
-      case 13: try { try decoder.decodeSingularFixed64Field(value: &self._alertDigest) }()
-      case 14: try { try decoder.decodeSingularUInt64Field(value: &self.alertDeliveries) }()
-      default: break
+    _ = _uniqueStorage()
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      while let fieldNumber = try decoder.nextFieldNumber() {
+        // The use of inline closures is to circumvent an issue where the compiler
+        // allocates stack space for every case branch when no optimizations are
+        // enabled. https://github.com/apple/swift-protobuf/issues/1034
+        switch fieldNumber {
+        case 1: try { try decoder.decodeSingularStringField(value: &_storage._version) }()
+        case 2: try { try decoder.decodeSingularStringField(value: &_storage._fileDigest) }()
+        case 3: try { try decoder.decodeSingularBoolField(value: &_storage._isHealthy) }()
+        case 4: try { try decoder.decodeSingularBoolField(value: &_storage._isDrained) }()
+        case 5: try { try decoder.decodeSingularBoolField(value: &_storage._isStopped) }()
+        case 6: try { try decoder.decodeRepeatedMessageField(value: &_storage._problems) }()
+        case 7: try { try decoder.decodeRepeatedMessageField(value: &_storage._trackers) }()
+        case 8: try { try decoder.decodeRepeatedMessageField(value: &_storage._roles) }()
+        case 9: try { try decoder.decodeRepeatedMessageField(value: &_storage._moves) }()
+        case 10: try { try decoder.decodeRepeatedMessageField(value: &_storage._transitions) }()
+        case 11: try { try decoder.decodeRepeatedMessageField(value: &_storage._standbyChanges) }()
+        case 12: try { try decoder.decodeSingularMessageField(value: &_storage._recheck) }()
+        case 13: try { try decoder.decodeSingularFixed64Field(value: &_storage._alertDigest) }()
+        case 14: try { try decoder.decodeSingularUInt64Field(value: &_storage._alertDeliveries) }()
+        case 15: try { try decoder.decodeSingularStringField(value: &_storage._restartObstacle) }()
+        default: break
+        }
       }
     }
   }
 
   public func traverse<V: SwiftProtobuf.Visitor>(visitor: inout V) throws {
-    // The use of inline closures is to circumvent an issue where the compiler
-    // allocates stack space for every if/case branch local when no optimizations
-    // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
-    // https://github.com/apple/swift-protobuf/issues/1182
-    if !self.version.isEmpty {
-      try visitor.visitSingularStringField(value: self.version, fieldNumber: 1)
-    }
-    if !self.fileDigest.isEmpty {
-      try visitor.visitSingularStringField(value: self.fileDigest, fieldNumber: 2)
-    }
-    if self.isHealthy != false {
-      try visitor.visitSingularBoolField(value: self.isHealthy, fieldNumber: 3)
-    }
-    if self.isDrained != false {
-      try visitor.visitSingularBoolField(value: self.isDrained, fieldNumber: 4)
-    }
-    if self.isStopped != false {
-      try visitor.visitSingularBoolField(value: self.isStopped, fieldNumber: 5)
-    }
-    if !self.problems.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.problems, fieldNumber: 6)
-    }
-    if !self.trackers.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.trackers, fieldNumber: 7)
-    }
-    if !self.roles.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.roles, fieldNumber: 8)
-    }
-    if !self.moves.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.moves, fieldNumber: 9)
-    }
-    if !self.transitions.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.transitions, fieldNumber: 10)
-    }
-    if !self.standbyChanges.isEmpty {
-      try visitor.visitRepeatedMessageField(value: self.standbyChanges, fieldNumber: 11)
-    }
-    try { if let v = self._recheck {
-      try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
-    } }()
-    try { if let v = self._alertDigest {
-      try visitor.visitSingularFixed64Field(value: v, fieldNumber: 13)
-    } }()
-    if self.alertDeliveries != 0 {
-      try visitor.visitSingularUInt64Field(value: self.alertDeliveries, fieldNumber: 14)
+    try withExtendedLifetime(_storage) { (_storage: _StorageClass) in
+      // The use of inline closures is to circumvent an issue where the compiler
+      // allocates stack space for every if/case branch local when no optimizations
+      // are enabled. https://github.com/apple/swift-protobuf/issues/1034 and
+      // https://github.com/apple/swift-protobuf/issues/1182
+      if !_storage._version.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._version, fieldNumber: 1)
+      }
+      if !_storage._fileDigest.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._fileDigest, fieldNumber: 2)
+      }
+      if _storage._isHealthy != false {
+        try visitor.visitSingularBoolField(value: _storage._isHealthy, fieldNumber: 3)
+      }
+      if _storage._isDrained != false {
+        try visitor.visitSingularBoolField(value: _storage._isDrained, fieldNumber: 4)
+      }
+      if _storage._isStopped != false {
+        try visitor.visitSingularBoolField(value: _storage._isStopped, fieldNumber: 5)
+      }
+      if !_storage._problems.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._problems, fieldNumber: 6)
+      }
+      if !_storage._trackers.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._trackers, fieldNumber: 7)
+      }
+      if !_storage._roles.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._roles, fieldNumber: 8)
+      }
+      if !_storage._moves.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._moves, fieldNumber: 9)
+      }
+      if !_storage._transitions.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._transitions, fieldNumber: 10)
+      }
+      if !_storage._standbyChanges.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._standbyChanges, fieldNumber: 11)
+      }
+      try { if let v = _storage._recheck {
+        try visitor.visitSingularMessageField(value: v, fieldNumber: 12)
+      } }()
+      try { if let v = _storage._alertDigest {
+        try visitor.visitSingularFixed64Field(value: v, fieldNumber: 13)
+      } }()
+      if _storage._alertDeliveries != 0 {
+        try visitor.visitSingularUInt64Field(value: _storage._alertDeliveries, fieldNumber: 14)
+      }
+      if !_storage._restartObstacle.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._restartObstacle, fieldNumber: 15)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: WireStatus, rhs: WireStatus) -> Bool {
-    if lhs.version != rhs.version {return false}
-    if lhs.fileDigest != rhs.fileDigest {return false}
-    if lhs.isHealthy != rhs.isHealthy {return false}
-    if lhs.isDrained != rhs.isDrained {return false}
-    if lhs.isStopped != rhs.isStopped {return false}
-    if lhs.problems != rhs.problems {return false}
-    if lhs.trackers != rhs.trackers {return false}
-    if lhs.roles != rhs.roles {return false}
-    if lhs.moves != rhs.moves {return false}
-    if lhs.transitions != rhs.transitions {return false}
-    if lhs.standbyChanges != rhs.standbyChanges {return false}
-    if lhs._recheck != rhs._recheck {return false}
-    if lhs._alertDigest != rhs._alertDigest {return false}
-    if lhs.alertDeliveries != rhs.alertDeliveries {return false}
+    if lhs._storage !== rhs._storage {
+      let storagesAreEqual: Bool = withExtendedLifetime((lhs._storage, rhs._storage)) { (_args: (_StorageClass, _StorageClass)) in
+        let _storage = _args.0
+        let rhs_storage = _args.1
+        if _storage._version != rhs_storage._version {return false}
+        if _storage._fileDigest != rhs_storage._fileDigest {return false}
+        if _storage._isHealthy != rhs_storage._isHealthy {return false}
+        if _storage._isDrained != rhs_storage._isDrained {return false}
+        if _storage._isStopped != rhs_storage._isStopped {return false}
+        if _storage._problems != rhs_storage._problems {return false}
+        if _storage._trackers != rhs_storage._trackers {return false}
+        if _storage._roles != rhs_storage._roles {return false}
+        if _storage._moves != rhs_storage._moves {return false}
+        if _storage._transitions != rhs_storage._transitions {return false}
+        if _storage._standbyChanges != rhs_storage._standbyChanges {return false}
+        if _storage._recheck != rhs_storage._recheck {return false}
+        if _storage._alertDigest != rhs_storage._alertDigest {return false}
+        if _storage._alertDeliveries != rhs_storage._alertDeliveries {return false}
+        if _storage._restartObstacle != rhs_storage._restartObstacle {return false}
+        return true
+      }
+      if !storagesAreEqual {return false}
+    }
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2034,7 +2152,7 @@ nonisolated extension WireStatus.Impact: SwiftProtobuf._ProtoNameProviding {
 
 nonisolated extension WireStatus.Recheck: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Recheck"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}request\0\u{1}responses\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}request\0\u{1}responses\0\u{3}probe_responses\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2044,6 +2162,7 @@ nonisolated extension WireStatus.Recheck: SwiftProtobuf.Message, SwiftProtobuf._
       switch fieldNumber {
       case 1: try { try decoder.decodeSingularUInt64Field(value: &self.request) }()
       case 2: try { try decoder.decodeRepeatedMessageField(value: &self.responses) }()
+      case 3: try { try decoder.decodeRepeatedMessageField(value: &self.probeResponses) }()
       default: break
       }
     }
@@ -2056,12 +2175,16 @@ nonisolated extension WireStatus.Recheck: SwiftProtobuf.Message, SwiftProtobuf._
     if !self.responses.isEmpty {
       try visitor.visitRepeatedMessageField(value: self.responses, fieldNumber: 2)
     }
+    if !self.probeResponses.isEmpty {
+      try visitor.visitRepeatedMessageField(value: self.probeResponses, fieldNumber: 3)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
   public static func ==(lhs: WireStatus.Recheck, rhs: WireStatus.Recheck) -> Bool {
     if lhs.request != rhs.request {return false}
     if lhs.responses != rhs.responses {return false}
+    if lhs.probeResponses != rhs.probeResponses {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -2204,7 +2327,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0\u{3}is_repair_unproven\0\u{3}ipv4_route_gap\0\u{3}ipv6_route_gap\0\u{3}new_addresses\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0\u{3}is_repair_unproven\0\u{3}ipv4_route_gap\0\u{3}ipv6_route_gap\0\u{3}new_addresses\0\u{3}failed_run\0")
 
   fileprivate class _StorageClass {
     var _virtualRouter: String = String()
@@ -2226,6 +2349,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _ipv4RouteGap: WireStatus.RouteGap = .closed
     var _ipv6RouteGap: WireStatus.RouteGap = .closed
     var _newAddresses: [UInt32] = []
+    var _failedRun: String = String()
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2255,6 +2379,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _ipv4RouteGap = source._ipv4RouteGap
       _ipv6RouteGap = source._ipv6RouteGap
       _newAddresses = source._newAddresses
+      _failedRun = source._failedRun
     }
   }
 
@@ -2292,6 +2417,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 17: try { try decoder.decodeSingularEnumField(value: &_storage._ipv4RouteGap) }()
         case 18: try { try decoder.decodeSingularEnumField(value: &_storage._ipv6RouteGap) }()
         case 19: try { try decoder.decodeRepeatedUInt32Field(value: &_storage._newAddresses) }()
+        case 20: try { try decoder.decodeSingularStringField(value: &_storage._failedRun) }()
         default: break
         }
       }
@@ -2361,6 +2487,9 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if !_storage._newAddresses.isEmpty {
         try visitor.visitPackedUInt32Field(value: _storage._newAddresses, fieldNumber: 19)
       }
+      if !_storage._failedRun.isEmpty {
+        try visitor.visitSingularStringField(value: _storage._failedRun, fieldNumber: 20)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2389,6 +2518,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._ipv4RouteGap != rhs_storage._ipv4RouteGap {return false}
         if _storage._ipv6RouteGap != rhs_storage._ipv6RouteGap {return false}
         if _storage._newAddresses != rhs_storage._newAddresses {return false}
+        if _storage._failedRun != rhs_storage._failedRun {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2940,4 +3070,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: f46d8ab6c34abe667e54740d140f1b7dd1af669f7117b1574c53b258c2dd1b7e  peers.proto
+// SHA-256: 4dbe6dcd1ddb57ca5b3fb618677d8fe7af4e10ba7f48ef8de59f0b11976a9f00  peers.proto

@@ -16,7 +16,6 @@ struct AddressDiagnosis {
   let cluster: ClusterReports
   let election: ElectionState
   let location: AddressSummary
-  let risks: HandoverRisks
   /// The healthy standbys whose port has been closed for a minute.
   let closedStandbys: [String]
 
@@ -86,8 +85,9 @@ struct AddressDiagnosis {
       let needsDrain = cluster.member(holder, in: router)?.role.fault == nil
       return advice(toResume: standby) + (needsDrain ? ", and then `vipctl drain` on \(holder)" : "")
     }
-    if let next = location.successor.node, risks.standbys[next] != nil {
-      return risks.alternatives.first.map { "`vipctl move \($0)` moves the address" }
+    let obstacles: [Concern] = location.next.map { location.readiness.obstacles(of: $0, to: .rescue) } ?? []
+    if obstacles.contains(where: { !$0.isUnfit }) {
+      return location.readiness.alternatives.first.map { "`vipctl move \($0)` moves the address" }
     }
     let mayAcceptDrain = members.contains(where: \.isHealthyStandby) || location.successor.isUnknown
     return mayAcceptDrain ? "`vipctl drain` there moves the address" : nil
@@ -262,15 +262,16 @@ struct AddressDiagnosis {
     return Problem(
       .closedPort, node: standby, virtualRouter: router, subject: port,
       "no other node can connect to \(port) there, so clients may get no answer if it takes over",
-      advice: HandoverRisks.closedPortAdvice)
+      advice: Concern.closedPortAdvice)
   }
 
   private var unreadyStandby: Problem? {
-    guard case .notReady(let next, let reason?) = location.successor else { return nil }
-    // A fault and a lost route are already among the node's problems, and a closed port joins them after a minute.
-    let role: NodeReport.Role? = cluster.member(next, in: router)?.role
-    guard role?.fault == nil, role?.routeGaps.values.contains(.lasting) != true else { return nil }
-    guard !location.isSuccessorClosed else { return nil }
+    guard case .notReady(let next, let reason?) = location.successor, !location.isSuccessorClosed else { return nil }
+    // The other concerns are among the node's problems, or join them if they last. An expired demotion has ended by itself.
+    switch location.readiness.obstacles(of: next, to: .status).first {
+    case .noIPContact, .mute, .missesAdvertisements, .missingAddress: break
+    default: return nil
+    }
     var problem = location.problem(.unreadyStandby, .warning, "\(next) is next, but \(reason)")
     problem.subject = next
     return problem

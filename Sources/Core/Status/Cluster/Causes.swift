@@ -47,6 +47,13 @@ extension [Problem] {
     }
   }
 
+  /// The nodes that receive nothing from the holder on a virtual router's network, although another Backup does.
+  func nodesWithoutNetwork(in router: String, backups: [String]) -> [String] {
+    let losses: [Problem] = silentLosses(in: router)
+    let ends: [String] = losses.receivers + losses.compactMap(\.peer)
+    return backups.allSatisfy(ends.contains) ? [] : losses.receivers
+  }
+
   private func silentLosses(in router: String?) -> [Problem] {
     filter { $0.kind == .silentNetwork && $0.virtualRouter == router }
   }
@@ -60,8 +67,7 @@ extension [Problem] {
     var problem = Problem(
       .oneWay, virtualRouter: router, address: address.addresses.first, subject: receivers.inWords,
       "\(router): \(losses.lossInWords); ")
-    let ends = receivers + losses.compactMap(\.peer)
-    let isHolderHeard = !backups.allSatisfy(ends.contains)
+    let isHolderHeard: Bool = !nodesWithoutNetwork(in: router, backups: backups).isEmpty
     if isHolderHeard {
       problem.text += "the switch port of \(receivers.inWords) may lack the VLAN"
       problem.fix.advice = "check that before the address moves there"

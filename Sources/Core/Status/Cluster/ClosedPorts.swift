@@ -13,16 +13,19 @@ extension ClusterReports {
 
   /// The nodes whose port is closed at the moment, while the holder's is open.
   func closedNodes(in election: ElectionState) -> [String] {
-    guard election.failsOver, !election.followsPrimary else { return [] }
-    // Unless the holder's own address accepts connections, the service may listen only on the virtual address.
-    guard election.holders.allSatisfy({ portState(of: $0, in: election.name) == .open }) else { return [] }
+    guard election.failsOver, !election.followsPrimary, isHolderOpen(in: election) else { return [] }
     return nodeNames.filter { portState(of: $0, in: election.name) == .closed }
+  }
+
+  /// Unless the holder's own address accepts connections, the service may listen only on the virtual address.
+  func isHolderOpen(in election: ElectionState) -> Bool {
+    election.holders.allSatisfy { portState(of: $0, in: election.name) == .open }
   }
 
   /// The nodes whose port is closed, if this node is the last healthy one whose port is open; otherwise nil.
   ///
   /// The result does not depend on this node's role, so that it stays valid while the addresses fail back.
-  func closedPeers(in election: ElectionState) -> HandoverRisks.ClosedPeers? {
+  func closedPeers(in election: ElectionState) -> Readiness.ClosedPeers? {
     guard election.failsOver, !election.followsPrimary else { return nil }
     guard let own = member(local.name, in: election.name), own.isHealthy else { return nil }
     let ownPort = portState(of: own.node, in: election.name)
@@ -40,7 +43,7 @@ extension ClusterReports {
     let liveNodes = (election.holders + members.map(\.node)).uniqued
     let closed = liveNodes.filter { portState(of: $0, in: election.name) == .closed }
     guard !closed.isEmpty, candidates.allSatisfy({ $0 == own.node || closed.contains($0) }) else { return nil }
-    return HandoverRisks.ClosedPeers(port: election.verifiedPortInWords, nodes: closed)
+    return Readiness.ClosedPeers(port: election.verifiedPortInWords, nodes: closed)
   }
 
   /// The nodes that may join ``closedNodes(in:)`` once a vipd that has just started has made its first survey.

@@ -1,6 +1,7 @@
 // The top of the status: whether something is wrong, and where each address is. ``ClusterView`` builds it for `vipctl
 // status`, `watch` and `probe`, the live page, `doctor`, and the metrics.
 
+import Failover
 import ProblemTypes
 import TextOutput
 
@@ -157,15 +158,9 @@ public struct AddressSummary: Sendable, Hashable {
     public var failback: String?
     /// Whether the successor has not been healthy for its failback delay yet, or its switch port may still block.
     public var isSuccessorOnProbation: Bool = false
-    /// Whether this node is a healthy standby to whose port no node can connect.
-    @OmittedIfFalse var isOwnPortClosed: Bool = false
-    /// This node, the successor, or the holder, if it has lost a default route that its counterpart has not.
-    var nodeWithoutRoute: String?
 
     enum CodingKeys: String, CodingKey {
       case peers
-      case isOwnPortClosed = "own_port_closed"
-      case nodeWithoutRoute = "node_without_route"
       case failback = "failback_to"
       case isSuccessorOnProbation = "next_on_probation"
     }
@@ -189,9 +184,18 @@ public struct AddressSummary: Sendable, Hashable {
   public var movesLastHour: Int
   /// Whether a hook is running or being retried on the holder. It may be what routes the clients there.
   public var areHooksUnfinished: Bool = false
-  /// Whether the successor's port is closed now. Only the headline needs this, so the JSON lacks it.
-  var isSuccessorClosed = false
-  public var outlook: Outlook = Outlook()
+  public var outlook = Outlook()
+  /// What speaks against each node. The JSON has only the concerns.
+  public var readiness = Readiness()
+
+  /// Whether clients get no service. A holder whose check is wrong still serves, which `verify` shows.
+  public var isOutage: Bool { state <= .unreachable && outsideView?.hasResponse != true }
+
+  /// Whether the successor is healthy, but its port is closed now.
+  var isSuccessorClosed: Bool {
+    guard let next, readiness.healthyStandbys.contains(next) else { return false }
+    return readiness[next].contains { $0.closedPort != nil }
+  }
 
   /// The successor's name; nil if no particular node is known to be next.
   public var next: String? { successor.node }

@@ -1,7 +1,8 @@
 // Combines this node's state with the reports of the others into one view of the cluster.
 //
-// `ClusterReports` has the facts. From those, `AddressLocator` describes each address's holder and successor,
-// `AddressDiagnosis` its problems and its state, and `NodeDiagnosis` the problems of the nodes.
+// `ClusterReports` has the facts. From those, `ConcernFinder` lists what speaks against each node, `AddressLocator`
+// describes each address's holder and successor, `AddressDiagnosis` its problems and its state, and `NodeDiagnosis` the
+// problems of the nodes.
 
 import Failover
 import TextOutput
@@ -18,8 +19,7 @@ public struct ClusterView: Sendable {
     var unchanged: Duration
     /// By how many seconds the node's clock is ahead of this host's; nil if the clocks agree.
     var clockError: Int?
-    /// Nil if the node's vipd is too old to respond.
-    var recheck: Rechecks.Message?
+    var recheck = Rechecks.Message()
     var lastAlert: LastAlert?
   }
 
@@ -28,8 +28,6 @@ public struct ClusterView: Sendable {
   let history: [HistoryEntry]
   /// Where each address is, and what is wrong.
   public let summary: ClusterSummary
-  /// What a planned move must avoid in each virtual router.
-  public private(set) var handoverRisks: [VRID: HandoverRisks] = [:]
 
   /// - Parameters:
   ///   - reports: the other nodes' reports, by node name.
@@ -43,10 +41,11 @@ public struct ClusterView: Sendable {
     let cluster = ClusterReports(local, peerReports: reports, wallClock: wallClock)
     let nodeProblems = NodeDiagnosis(cluster: cluster).problems
     let diagnoses = local.elections.map { election -> AddressDiagnosis in
-      let locator = AddressLocator(of: election, in: cluster, closedPorts: closedPorts, nodeProblems: nodeProblems)
+      let readiness: Readiness = ConcernFinder(of: election, in: cluster, nodeProblems: nodeProblems).readiness
       return AddressDiagnosis(
-        cluster: cluster, election: election, location: locator.location, risks: locator.risks,
-        closedStandbys: locator.confirmedClosedStandbys)
+        cluster: cluster, election: election,
+        location: AddressLocator(of: election, in: cluster, readiness: readiness).location,
+        closedStandbys: cluster.closedStandbys(in: election).filter(closedPorts.contains).map(\.node))
     }
     let problems = diagnoses.flatMap(\.problems) + nodeProblems
     let anHourAgo = (wallClock - .seconds(3600)).timestamp()
@@ -54,6 +53,7 @@ public struct ClusterView: Sendable {
     let addresses = diagnoses.map { diagnosis -> AddressSummary in
       var address = diagnosis.location
       address.state = diagnosis.state(given: problems)
+      address.readiness.isOutage = address.isOutage
       address.movesLastHour = recentMoves[address.virtualRouter]?.count ?? 0
       // A restart of its vipd does not end the tenure of a node that is still the only holder.
       if let earlier = earlierTenures[address.virtualRouter], address.holders == [earlier.holder] {
@@ -70,6 +70,5 @@ public struct ClusterView: Sendable {
       problems: causes, addresses: addresses,
       awaitedNodes: cluster.awaitedNodes,
       uncheckedNodes: cluster.uncheckedNodes)
-    for diagnosis in diagnoses { handoverRisks[diagnosis.election.vrid] = diagnosis.risks }
   }
 }

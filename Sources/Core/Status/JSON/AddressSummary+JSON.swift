@@ -1,7 +1,18 @@
 // Converts an `AddressSummary` to and from JSON, where the successor is spread over four keys: `next`, `ready`,
 // `reason`, and `next_unknown`.
 
+import Failover
+
 extension AddressSummary: Codable {
+  /// A concern; nil if only a later version knows it.
+  private struct KnownConcern: Codable {
+    let concern: Concern?
+
+    init(_ concern: Concern) { self.concern = concern }
+    init(from decoder: any Decoder) { concern = try? Concern(from: decoder) }
+    func encode(to encoder: any Encoder) throws { try concern.encode(to: encoder) }
+  }
+
   private struct Fields: Codable {
     var virtualRouter: String
     var addresses: [String]
@@ -18,9 +29,10 @@ extension AddressSummary: Codable {
     var movesLastHour: Int
     @OmittedIfFalse var areHooksUnfinished: Bool = false
     var outlook: Outlook
+    var concerns: [String: [KnownConcern]]?
 
     enum CodingKeys: String, CodingKey {
-      case addresses, holders, next, reason, state, checks, outlook
+      case addresses, holders, next, reason, state, checks, outlook, concerns
       case outsideView = "outside_view"
       case isNextUnknown = "next_unknown"
       case isPinned = "pinned"
@@ -47,7 +59,8 @@ extension AddressSummary: Codable {
       virtualRouter: fields.virtualRouter, addresses: fields.addresses, holders: fields.holders, since: fields.since,
       successor: fields.successor, state: fields.state, checks: fields.checks,
       outsideView: fields.outsideView, isPinned: fields.isPinned, movesLastHour: fields.movesLastHour,
-      areHooksUnfinished: fields.areHooksUnfinished, outlook: fields.outlook)
+      areHooksUnfinished: fields.areHooksUnfinished, outlook: fields.outlook,
+      readiness: Readiness(concerns: fields.concerns?.mapValues { $0.compactMap(\.concern) } ?? [:]))
   }
 
   /// - Throws: Only the encoder's own errors.
@@ -56,7 +69,8 @@ extension AddressSummary: Codable {
       virtualRouter: virtualRouter, addresses: addresses, holders: holders, since: since, next: successor.node,
       isReady: successor.isReady, reason: successor.reason, isNextUnknown: successor.isUnknown,
       state: state, checks: checks, outsideView: outsideView, isPinned: isPinned,
-      movesLastHour: movesLastHour, areHooksUnfinished: areHooksUnfinished, outlook: outlook)
+      movesLastHour: movesLastHour, areHooksUnfinished: areHooksUnfinished, outlook: outlook,
+      concerns: readiness.concerns.isEmpty ? nil : readiness.concerns.mapValues { $0.map(KnownConcern.init) })
     try fields.encode(to: encoder)
   }
 }

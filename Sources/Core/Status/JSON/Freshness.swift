@@ -4,8 +4,10 @@ public struct Freshness: Codable, Sendable, Hashable {
   @OptionalSeconds public var requestedAt: Duration?
   /// For each node that has responded to a request: its good results are newer than this.
   var recheckedAt: [String: Seconds] = [:]
-  /// The nodes whose vipd is too old to respond.
-  var olderNodes: [String] = []
+  /// Likewise, but only for its probes and its files on disk; nil from a vipd that states no concerns either.
+  public var probedAt: [String: Seconds]?
+  /// vipctl 0.13 rejects a status without this key, and would then skip the restart in a downgrade.
+  var retiredKey: [String]? = []
   /// The time within which a node repeats all its checks and probes without a request.
   @Seconds var maxRegularAge: Duration
   /// When this node has last compared its files on disk with those in effect.
@@ -14,24 +16,28 @@ public struct Freshness: Codable, Sendable, Hashable {
   enum CodingKeys: String, CodingKey {
     case requestedAt = "requested_at"
     case recheckedAt = "rechecked_at"
-    case olderNodes = "older_nodes"
+    case probedAt = "probed_at"
+    case retiredKey = "older_nodes"
     case maxRegularAge = "max_regular_age_seconds"
     case filesExaminedAt = "files_examined_at"
+  }
+
+  func hasRechecked(_ node: String, since begin: Duration) -> Bool {
+    recheckedAt[node].map { $0.wrappedValue >= begin } ?? false
+  }
+
+  func hasProbed(_ node: String, since begin: Duration) -> Bool {
+    let isProbeNew: Bool = probedAt?[node].map { $0.wrappedValue >= begin } ?? false
+    return isProbeNew || hasRechecked(node, since: begin)
   }
 }
 
 extension ClusterView {
   func freshness(maxRegularAge: Duration, filesExaminedAt: Duration) -> Freshness {
-    let request: Duration? = cluster.local.recheck.request
-    var freshness = Freshness(requestedAt: request, maxRegularAge: maxRegularAge, filesExaminedAt: filesExaminedAt)
-    for (node, known) in cluster.liveNodes {
-      if known.recheck == nil { freshness.olderNodes.append(node) }
-      // A later response is one to this node's previous vipd.
-      guard let request, let response = known.recheck?.responses[cluster.local.name], response <= request else {
-        continue
-      }
-      freshness.recheckedAt[node] = Seconds(wrappedValue: response)
-    }
-    return freshness
+    Freshness(
+      requestedAt: cluster.local.recheck.request,
+      recheckedAt: responses(\.responses).mapValues(Seconds.init(wrappedValue:)),
+      probedAt: responses(\.probeResponses).mapValues(Seconds.init(wrappedValue:)), maxRegularAge: maxRegularAge,
+      filesExaminedAt: filesExaminedAt)
   }
 }

@@ -78,7 +78,7 @@ extension StatusSnapshot {
       let isSurveyed: Bool = !log.verification.candidates.isEmpty
       times.append(isSurveyed ? PortSurvey.interval + PortSurvey.maxDelay : OutsideView.settlingTime)
     }
-    return times.max() ?? .zero
+    return times.reduce(ConfigurationStatus.examinationInterval + PeerTiming.helloInterval, max)
   }
 
   // MARK: The node

@@ -48,8 +48,8 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   @ExplicitNull public var drain: DrainStatus?
   /// How often and by how much the host's clock was stepped.
   public var clock: ClockStatus = .none
-  /// Nil in the status of version 0.12.
-  public var freshness: Freshness?
+  /// How new the evidence is.
+  public var freshness = Freshness(maxRegularAge: .zero, filesExaminedAt: .zero)
 
   enum CodingKeys: String, CodingKey {
     case cluster, node, version, trackers, peers, addresses, nodes, summary, health, configuration, pid, strays, drain
@@ -64,6 +64,9 @@ public struct NodeStatus: Codable, Sendable, Hashable {
 
 /// The current cluster file.
 public struct ConfigurationStatus: Codable, Sendable, Hashable {
+  /// How often vipd compares its files on disk with those in effect.
+  public static let examinationInterval: Duration = .seconds(10)
+
   public var file: String
   /// A hash of the file's text, which shows whether two nodes have the same configuration. The TCP port shows a
   /// substitute, from which no secret follows.

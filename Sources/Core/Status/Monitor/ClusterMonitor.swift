@@ -23,8 +23,10 @@ public struct ClusterMonitor: Sendable {
     case surveyOutages(Set<VRID>)
     /// Begin the port surveys again, because other nodes are alive now. These are tried once a second while they are closed.
     case surveyPorts(liveNodes: [String])
-    /// Run all health checks and port surveys now.
-    case recheck
+    /// Run the port surveys now, and examine the files on disk.
+    case repeatProbes
+    /// Run all health checks now.
+    case repeatChecks
     /// Answered by ``AlertRules/finishDelivery(to:failure:retryAfter:at:)``.
     case alert(AlertMessage, to: AlertRules.Receiver)
     case log(Message)
@@ -74,7 +76,9 @@ public struct ClusterMonitor: Sendable {
     var directives = reports.read(from: local, into: &history, at: now, wallClock: wallClock)
     var requests: [String: Duration] = reports.recheckRequests
     requests[local.name] = rechecks.message.request
-    if rechecks.update(requests: requests, evidenceBegin: local.evidenceBegin, at: now) { directives.append(.recheck) }
+    let place: Int = local.nodeNames.firstIndex(of: local.name) ?? 0
+    let offset: Duration = Rechecks.offset(ofPlace: place, among: local.nodeNames.count)
+    directives += rechecks.update(requests: requests, evidence: local.evidence, offset: offset, at: now)
     let view = view(from: local, history: history, at: now, wallClock: wallClock)
     var entries = historyWriter.newEntries(in: view, at: now, wallClock: wallClock)
     entries += standbys.newEntries(

@@ -18,12 +18,12 @@ struct ReceivedReports: Sendable {
     var report: NodeReport
     /// When the node's roles or its cluster file last changed.
     var lastChange: Instant
-    var recheck: Rechecks.Message?
+    var recheck: Rechecks.Message
     var lastAlert: LastAlert?
   }
 
   /// The latest request of each node that has made one.
-  var recheckRequests: [String: Duration] { entries.compactMapValues(\.recheck?.request) }
+  var recheckRequests: [String: Duration] { entries.compactMapValues(\.recheck.request) }
 
   /// Reads the reports that have changed, and adds their moves and transitions to the history.
   mutating func read(from local: LocalState, into history: inout HistoryLog, at now: Instant, wallClock: Duration)

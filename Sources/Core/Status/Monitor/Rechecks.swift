@@ -1,66 +1,115 @@
 import NetworkTypes
 
-/// Gives `vipctl wait` evidence that is newer than the command.
+/// Gives a command evidence that is newer than the command.
 ///
 /// A node puts a request into its report. Each node that sees a new one, including its own, repeats its health checks
-/// and probes. It responds once all of its good results have begun after that. The response travels in the same report
-/// as the results, so no clocks are compared.
-struct Rechecks: Sendable {
+/// and probes, and reads its files again. It responds once all of its good results have begun after that. The response
+/// travels in the same report as the results, so no clocks are compared.
+///
+/// The probes and the files get a response of their own, so that a node with a failing check can still vouch for others.
+public struct Rechecks: Sendable {
   /// However many requests arrive, a node repeats its checks no more often.
   static let minInterval: Duration = .seconds(1)
+  /// A command repeats its request after this time, because a failed check may pass long before its next regular run.
+  public static let requestInterval: Duration = .seconds(5)
   /// For how long after a request its results are expected at any moment.
   private static let usualDuration: Duration = .seconds(3)
+  /// How much later the last node of the file runs its checks than the first one. Checks may share a test file.
+  private static let maxOffset: Duration = .milliseconds(900)
 
   /// The part of a report. A request is named by the uptime at which its node has made it, in whole milliseconds.
   struct Message: Sendable, Hashable {
     var request: Duration?
     /// For each node, the latest of its requests to which the sender has responded.
     var responses: [String: Duration] = [:]
+    /// Likewise, whatever the sender's health checks do.
+    var probeResponses: [String: Duration] = [:]
   }
 
+  /// When the oldest of a node's good results began. Nil while one is missing, or its last run has failed.
+  struct Evidence: Sendable {
+    var checksBegin: Instant?
+    /// Of `verify`, the port surveys, and the examination of the files.
+    var probesBegin: Instant?
+
+    var begin: Instant? {
+      guard let checksBegin, let probesBegin else { return nil }
+      return min(checksBegin, probesBegin)
+    }
+  }
+
+  private var request: Duration?
+  private var all = Responder()
+  private var probes = Responder()
+  private var lastRun: Instant?
+  private var checksDue: Instant?
+
+  var message: Message { Message(request: request, responses: all.responses, probeResponses: probes.responses) }
+
+  /// The name of a request that is made at this uptime.
+  public static func name(atUptime uptime: Duration) -> Duration { .milliseconds(Int64(uptime / .milliseconds(1))) }
+
+  /// For how long the node at this place in the cluster file delays its checks.
+  static func offset(ofPlace place: Int, among count: Int) -> Duration { maxOffset * place / max(1, count - 1) }
+
+  mutating func request(atUptime uptime: Duration) { request = Self.name(atUptime: uptime) }
+
+  /// - Parameter requests: the latest request of each node that has made one.
+  /// - Returns: What this node must repeat now.
+  mutating func update(requests: [String: Duration], evidence: Evidence, offset: Duration, at now: Instant)
+    -> [ClusterMonitor.Directive]
+  {
+    all.update(requests: requests, evidenceBegin: evidence.begin, at: now)
+    probes.update(requests: requests, evidenceBegin: evidence.probesBegin, at: now)
+    guard let lastSeenAt = all.lastSeenAt else {
+      checksDue = nil
+      return []
+    }
+    var directives: [ClusterMonitor.Directive] = []
+    if lastRun.map({ lastSeenAt > $0 && now - $0 >= Self.minInterval }) ?? true {
+      lastRun = now
+      checksDue = checksDue ?? now + offset
+      directives.append(.repeatProbes)
+    }
+    if checksDue.takeIfDue(at: now) { directives.append(.repeatChecks) }
+    return directives
+  }
+
+  /// How soon the next update is due; nil if no request is open.
+  func updateInterval(at now: Instant) -> Duration? {
+    all.lastSeenAt.map { now - $0 < Self.usualDuration ? ClusterMonitor.minInterval : Self.minInterval }
+  }
+}
+
+/// Keeps the nodes' requests open until some evidence is newer than they are.
+private struct Responder: Sendable {
   private struct Request {
     let name: Duration
     let seenAt: Instant
   }
 
-  private(set) var message: Message = Message()
+  private(set) var responses: [String: Duration] = [:]
   /// Each node's open requests: the oldest, which a stream of new ones must not displace, and the latest.
   private var open: [String: [Request]] = [:]
-  private var lastRun: Instant?
 
-  mutating func request(atUptime uptime: Duration) { message.request = .milliseconds(Int64(uptime / .milliseconds(1))) }
+  var lastSeenAt: Instant? { open.values.joined().map(\.seenAt).max() }
 
-  /// - Parameters:
-  ///   - requests: the latest request of each node that has made one.
-  ///   - evidenceBegin: see ``LocalState/evidenceBegin``.
-  /// - Returns: Whether this node must repeat its checks now.
-  mutating func update(requests: [String: Duration], evidenceBegin: Instant?, at now: Instant) -> Bool {
+  mutating func update(requests: [String: Duration], evidenceBegin: Instant?, at now: Instant) {
     for node in Set(open.keys).union(requests.keys) {
       record(requests[node], of: node, at: now)
       guard let evidenceBegin, let covered = open[node]?.last(where: { $0.seenAt <= evidenceBegin }) else { continue }
-      message.responses[node] = covered.name
+      responses[node] = covered.name
       open[node]?.removeAll { $0.seenAt <= evidenceBegin }
     }
-    guard let lastSeenAt else { return false }
-    if let lastRun, lastSeenAt <= lastRun || now - lastRun < Self.minInterval { return false }
-    lastRun = now
-    return true
   }
-
-  /// How soon the next update is due; nil if no request is open.
-  func updateInterval(at now: Instant) -> Duration? {
-    lastSeenAt.map { now - $0 < Self.usualDuration ? ClusterMonitor.minInterval : Self.minInterval }
-  }
-
-  private var lastSeenAt: Instant? { open.values.joined().map(\.seenAt).max() }
 
   private mutating func record(_ request: Duration?, of node: String, at now: Instant) {
-    let known: Duration? = open[node]?.last?.name ?? message.responses[node]
+    let known: Duration? = open[node]?.last?.name ?? responses[node]
     guard request != known else { return }
     let hasRestarted: Bool = (request ?? .zero) < (known ?? .zero)
     if hasRestarted {
       open[node] = nil
-      message.responses[node] = nil
+      responses[node] = nil
     }
     guard let request else { return }
     open[node] = open[node, default: []].prefix(1) + [Request(name: request, seenAt: now)]

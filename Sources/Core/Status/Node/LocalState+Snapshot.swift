@@ -18,13 +18,18 @@ extension StatusSnapshot {
     return LocalState(
       name: name, report: report, uptime: uptime, file: file, nodeNames: shownNodes,
       elections: routers.map(election(of:)), peers: peers, lacksKey: node.members.keys == nil && !peers.isEmpty,
-      evidenceBegin: evidenceBegin)
+      evidence: evidence)
   }
 
-  private var evidenceBegin: Instant? {
+  private var evidence: Rechecks.Evidence {
+    func oldest(_ begins: [Instant?]) -> Instant? {
+      begins.contains(nil) ? nil : begins.compactMap(\.self).min() ?? now
+    }
     let ofTrackers: [Instant?] = trackers.filter { $0.up || $0.pending }.map { $0.isFalling ? nil : $0.lastBegin }
-    let begins: [Instant?] = ofTrackers + verifyLogs.values.map { $0.evidenceBegin(at: now) }
-    return begins.contains(nil) ? nil : begins.compactMap(\.self).min() ?? now
+    // A reload reads the files itself, and may be the command that waits for this evidence.
+    let ofFiles: Instant = isReloading ? now : now - (uptime - filesExaminedAt)
+    let ofProbes: [Instant?] = verifyLogs.values.map { $0.evidenceBegin(at: now) } + [ofFiles]
+    return Rechecks.Evidence(checksBegin: oldest(ofTrackers), probesBegin: oldest(ofProbes))
   }
 
   // MARK: Elections

@@ -17,9 +17,7 @@ public struct LocalState: Sendable {
   var peers: [PeerState]
   /// Whether this node is a plain VRRP router. It then knows the other nodes only by the holder's advertisements.
   var lacksKey: Bool = false
-  /// When the oldest of this node's good results began: of its health checks, `verify`, and the port surveys. Nil while
-  /// a result is missing, or still counts as good although its last run has failed.
-  var evidenceBegin: Instant?
+  var evidence = Rechecks.Evidence()
   var recheck: Rechecks.Message = Rechecks.Message()
 
   /// For how long this node's roles and cluster file have been the same.

@@ -14,7 +14,7 @@ extension StatusSnapshot {
     }
     return NodeReport(
       version: version, digest: file.digest, health: health, isDrained: node.conditions.drain != nil,
-      isStopped: isStopped, roles: routers.map(role(in:)), trackers: trackers)
+      isStopped: isStopped, roles: routers.map(role(in:)), trackers: trackers, restartObstacle: file.restartObstacle)
   }
 
   // MARK: The node
@@ -110,6 +110,7 @@ extension StatusSnapshot {
       isDemoted: participation.demotion != nil,
       isClosed: participation.demotion?.kind == .closedStandby,
       isRepairUnproven: participation.isRepairUnproven,
+      failedRun: failedRun(in: router),
       muteStandbys: router.muteStandbys(among: node.members, at: now),
       routeGaps: router.routeGaps,
       addresses: addresses,
@@ -117,6 +118,12 @@ extension StatusSnapshot {
       isInstalled: configuration.addresses.allSatisfy { diagnosis.condition(of: $0, router).isInstalled },
       checks: checks(of: router),
       reachability: router.lacksOwnNetwork ? reachability?.withoutFailure : reachability)
+  }
+
+  private func failedRun(in router: RouterController) -> String? {
+    trackers.first { tracker in
+      tracker.isFalling && router.configuration.trackers.contains { $0.tracker == tracker.name }
+    }?.name
   }
 
   private func checks(of router: RouterController) -> CheckSummary {

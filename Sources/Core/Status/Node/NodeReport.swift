@@ -19,11 +19,14 @@ public struct NodeReport: Codable, Sendable, Hashable {
   @OmittedIfFalse public var isStopped: Bool = false
   public var roles: [Role] = []
   public var trackers: [Tracker] = []
+  /// See ``ConfigurationStatus/restartObstacle``.
+  public var restartObstacle: String?
 
   enum CodingKeys: String, CodingKey {
     case version, digest, health, trackers
     case isDrained = "drained"
     case isStopped = "stopped"
+    case restartObstacle = "restart_obstacle"
     case roles = "virtual_routers"
   }
 
@@ -50,6 +53,8 @@ public struct NodeReport: Codable, Sendable, Hashable {
     @OmittedIfFalse public var isClosed: Bool = false
     /// Whether a demotion has expired without a sign of a repair.
     @OmittedIfFalse var isRepairUnproven: Bool = false
+    /// A check whose last run has failed, although it still counts as passing. Not in the JSON.
+    var failedRun: String?
     /// On a holder, the standbys of which only Ethernet frames arrive. Not in the JSON.
     var muteStandbys: [String] = []
     /// The default routes that the node has had for these addresses, and lacks now. Not in the JSON.
@@ -90,13 +95,14 @@ public struct NodeReport: Codable, Sendable, Hashable {
     public var detail: String?
   }
 
-  /// Whether both reports have the same configuration and the same roles. This ignores the results of `verify`, and the
-  /// roles' start times, whose rounding may differ.
+  /// Whether both reports have the same configuration and the same roles. This ignores the results of `verify`, single
+  /// runs of checks, and the roles' start times, whose rounding may differ.
   public func hasSameState(as other: NodeReport) -> Bool {
     func essentials(of role: Role) -> Role {
       var essentials = role
       essentials.began = nil
       essentials.reachability = nil
+      essentials.failedRun = nil
       return essentials
     }
     return digest == other.digest && roles.map(essentials) == other.roles.map(essentials)

@@ -27,6 +27,7 @@ public struct StatusSnapshot: Sendable {
   public var verifyLogs: [String: VerifyLog] = [:]
   /// The uptime at which vipd has last compared its files on disk with those in effect.
   public var filesExaminedAt: Duration = .zero
+  public var isReloading: Bool = false
 
   public init(
     of node: Node, among nodeNames: [String], version: String, uptime: Duration, file: ConfigurationStatus,

@@ -30,7 +30,7 @@ public struct VerifyLog: Sendable {
     portSurvey?.result = last.updated(liveNodes: nodes.filter((last.liveClosedNodes ?? []).contains))
   }
 
-  /// See ``LocalState/evidenceBegin``.
+  /// See ``Rechecks/Evidence``.
   func evidenceBegin(at now: Instant) -> Instant? {
     if hasLostHelper { return reachability(at: now).portSurvey == nil ? now : nil }
     guard let attemptBegin, !verification.candidates.isEmpty else { return attemptBegin }

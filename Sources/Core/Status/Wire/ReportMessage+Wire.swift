@@ -18,12 +18,12 @@ extension ReportMessage {
       version: wire.version, digest: wire.fileDigest,
       health: NodeHealth(isHealthy: wire.isHealthy, problems: problems),
       isDrained: wire.isDrained, isStopped: wire.isStopped,
-      roles: wire.roles.compactMap { NodeReport.Role($0, beside: problems) },
-      trackers: wire.trackers.map(NodeReport.Tracker.init))
+      roles: wire.roles.compactMap(NodeReport.Role.init),
+      trackers: wire.trackers.map(NodeReport.Tracker.init), restartObstacle: wire.restartObstacle.nonEmpty)
     moves = wire.moves.map(HistoryEntry.init)
     standbyChanges = wire.standbyChanges.map(HistoryEntry.init)
     transitions = wire.transitions.map(ControlEvent.init)
-    recheck = wire.hasRecheck ? Rechecks.Message(wire.recheck) : nil
+    recheck = Rechecks.Message(wire.recheck)
     if wire.hasAlertDigest { lastAlert = LastAlert(digest: wire.alertDigest, deliveries: wire.alertDeliveries) }
   }
 
@@ -62,7 +62,8 @@ extension ReportMessage {
     wire.moves = moves.map(\.wire)
     wire.standbyChanges = standbyChanges.map(\.wire)
     wire.transitions = transitions.map(\.wire)
-    if let recheck { wire.recheck = recheck.wire }
+    wire.recheck = recheck.wire
+    wire.restartObstacle = report.restartObstacle ?? ""
     if let lastAlert {
       wire.alertDigest = lastAlert.digest
       wire.alertDeliveries = lastAlert.deliveries
@@ -75,24 +76,29 @@ extension Rechecks.Message {
   fileprivate init(_ wire: WireStatus.Recheck) {
     self.init(request: wire.request == 0 ? nil : .milliseconds(wire.request))
     for response in wire.responses { responses[response.node] = .milliseconds(response.request) }
+    for response in wire.probeResponses { probeResponses[response.node] = .milliseconds(response.request) }
   }
 
   fileprivate var wire: WireStatus.Recheck {
     func milliseconds(_ time: Duration) -> UInt64 { UInt64(clamping: time.attoseconds / 1_000_000_000_000_000) }
+    func list(_ responses: [String: Duration]) -> [WireStatus.Recheck.Response] {
+      responses.sorted { $0.key < $1.key }.map { node, request in
+        var response = WireStatus.Recheck.Response()
+        response.node = node
+        response.request = milliseconds(request)
+        return response
+      }
+    }
     var wire = WireStatus.Recheck()
     wire.request = milliseconds(request ?? .zero)
-    wire.responses = responses.sorted { $0.key < $1.key }.map { node, request in
-      var response = WireStatus.Recheck.Response()
-      response.node = node
-      response.request = milliseconds(request)
-      return response
-    }
+    wire.responses = list(responses)
+    wire.probeResponses = list(probeResponses)
     return wire
   }
 }
 
 extension NodeReport.Role {
-  fileprivate init?(_ wire: WireStatus.Role, beside problems: [Problem]) {
+  fileprivate init?(_ wire: WireStatus.Role) {
     guard let state = StateName(rawValue: wire.state) else { return nil }
     self.state = state
     name = wire.virtualRouter
@@ -118,9 +124,8 @@ extension NodeReport.Role {
     newAddresses = addresses.indices.filter { indexes.contains(UInt32($0)) }.map { addresses[$0] }
     routeGaps[.ipv4] = RouteGap(wire.ipv4RouteGap)
     routeGaps[.ipv6] = RouteGap(wire.ipv6RouteGap)
-    let kinds = problems.filter { $0.virtualRouter == wire.virtualRouter }.map(\.kind)
-    // Version 0.12 states this only among its problems.
-    isRepairUnproven = wire.isRepairUnproven || kinds.contains(.withheldFailback)
+    isRepairUnproven = wire.isRepairUnproven
+    failedRun = wire.failedRun.nonEmpty
   }
 
   fileprivate var wire: WireStatus.Role {
@@ -135,6 +140,7 @@ extension NodeReport.Role {
     wire.isDemoted = isDemoted
     wire.isClosed = isClosed
     wire.isRepairUnproven = isRepairUnproven
+    wire.failedRun = failedRun ?? ""
     wire.muteStandbys = muteStandbys
     let new: Set<IPAddress> = Set(newAddresses)
     wire.newAddresses = addresses.indices.filter { new.contains(addresses[$0]) }.map(UInt32.init)

@@ -11,8 +11,7 @@ public struct ReportMessage: Sendable, Hashable {
   public var moves: [HistoryEntry] = []
   /// Likewise, the latest losses and returns of a ready standby.
   public var standbyChanges: [HistoryEntry] = []
-  /// Nil from version 0.12.
-  var recheck: Rechecks.Message?
+  var recheck = Rechecks.Message()
   var lastAlert: LastAlert?
 }
 
@@ -100,9 +99,11 @@ extension NodeReport {
     var report = self
     report.version = Self.short(version)
     report.digest = Self.short(digest)
+    report.restartObstacle = restartObstacle.map(Self.short)
     report.health.problems = problemsInOrderOfImportance.prefix(Self.maxProblems).map(\.asReported)
     for (index, role) in roles.enumerated() {
       report.roles[index].fault = role.fault.map(Self.short)
+      report.roles[index].failedRun = role.failedRun.map(Self.short)
       report.roles[index].reachability?.detail = role.reachability?.detail.map(Self.short)
     }
     report.trackers = trackers.prefix(Self.maxTrackers).map { tracker in

@@ -41,9 +41,6 @@ struct ApplyRun {
   mutating func perform() throws {
     try accountForAbsentNodes()
     if obstacles.isEmpty {
-      if !options.force, let obstacle = nodes.obstacleToLeaving {
-        throw CommandFailure("no node was changed: \(obstacle) (see `vipctl status`, or use --force)")
-      }
       key = try findKey()
       try tryFile()
     }
@@ -133,7 +130,8 @@ struct ApplyRun {
     let copies: [[UInt8]] = node.before.isFileInEffect ? [] : nodes.compactMap(\.before.file)
     return ApplyRequest.Change(
       file: contents, runningFile: copies.first { ClusterFile.digest(of: $0) == node.before.daemon?.digest },
-      key: node.before.hasKey || node.role == .removed ? nil : key, timeLimit: stepLimit)
+      key: node.before.hasKey || node.role == .removed ? nil : key, timeLimit: stepLimit,
+      isForced: options.force)
   }
 
   private mutating func tryFile() throws {
@@ -211,7 +209,7 @@ struct ApplyRun {
 
   private func outcome(of step: Rollout.Step) -> Rollout.Outcome {
     switch step {
-    case .install(let name): outcome(of: .install(isForced: options.force), on: [name], within: stepLimit)
+    case .install(let name): outcome(of: .install, on: [name], within: stepLimit)
     case .restore(let name): outcome(of: .restore, on: [name], within: stepLimit)
     case .commit(let name): outcome(of: .commit, on: [name], within: Fleet.shortLimit)
     case .observe(let all, let recheck): outcome(of: .observe(recheck: recheck), on: all, within: Fleet.shortLimit)

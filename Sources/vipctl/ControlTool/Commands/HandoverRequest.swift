@@ -4,16 +4,18 @@ import HostTools
 import Status
 import TextOutput
 
-/// Sends a drain or a move, and repeats it while vipd refuses it only because of a report that may be out of date.
-///
-/// vipctl waits, and not vipd, so that an admin who interrupts the wait leaves no command behind.
+/// Sends a drain or a move, and repeats it while vipd refuses it only for a concern that may pass within seconds.
 struct HandoverRequest {
   /// After this time, every node has reported a new survey.
   private static let maxWait = PortSurvey.interval + PortSurvey.maxDelay
   private static let backoff = Duration.milliseconds(200)
+  /// A healthy cluster with quick checks has handed over by then.
+  private static let usualTime: Duration = .seconds(4)
 
   let client: ControlClient
   let send: () async throws -> ControlConfirmation
+  /// The lines to print before the confirmation. They are out of date if the command has had to wait.
+  var preamble: [String] = []
   /// The advice to print after a refusal.
   let hints: (NodeStatus) -> [String]
 
@@ -25,12 +27,19 @@ struct HandoverRequest {
     let deadline = ContinuousClock.now + Self.maxWait
     var before = status
     var announcedCondition: String?
+    let notice: Task<Void, any Error> = Task {
+      try await Task.sleep(for: Self.usualTime)
+      Terminal.writeToStandardError("vipd still awaits the successor's new health checks, or its takeover")
+    }
+    defer { notice.cancel() }
     while true {
       do {
         let confirmation = try await send()
+        if announcedCondition == nil { for line in preamble { Terminal.writeToStandardError(line) } }
         Terminal.write(printable(confirmation.message) + "\n")
         return (confirmation, before)
       } catch ClientFailure.premature(_, let condition) where ContinuousClock.now < deadline {
+        notice.cancel()
         if condition != announcedCondition {
           Terminal.writeToStandardError(
             printable("waiting until \(condition) (at most \(Self.maxWait.inWords) in all)"))

@@ -10,8 +10,8 @@ struct MoveCommand: AsyncParsableCommand {
     abstract: "Move addresses to a node, which keeps them until it fails.",
     discussion: """
       Moves whole virtual routers. Works on any node, except one without a link or with a forced drain. The old holder serves until the new one does. \
-      The addresses stay there until that node fails, a weight file outranks it, or you run `vipctl resume` there. It refuses a node that \
-      exchanges no IP packets with the holder, or, with `verify`'s `failover`, whose port stays closed for 13 s.
+      The addresses stay there until that node fails, a weight file outranks it, or you run `vipctl resume` there. Like \
+      `drain`, it lets that node repeat its health checks first, and refuses it if it is not ready.
 
       With `verify`, this reports whether the new holder responds, and exits with 1 if it does not, unless `verify` has never succeeded. \
       It also exits with 1 if an address has left the node again.

@@ -8,21 +8,18 @@ struct WaitCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "wait", abstract: "Wait until the next node may be taken away.",
     discussion: """
-      Returns when this node is healthy and not drained, and each of its addresses is held, is reachable if it has \
-      `verify`, and has a ready successor that is past its failback delay, and no failback is pending. Another node \
-      may be drained or down if there is a ready successor without it. An address with a single node needs no successor.
+      Use it between the nodes of a rolling reboot or upgrade. It makes all nodes repeat their health checks and \
+      probes, and counts only the new results. With --url, it waits for their next regular results instead.
 
-      Only evidence counts that is newer than this command, so all nodes repeat their checks and probes. With --url, \
-      and beside vipd 0.12, it waits for their next regular results instead. It does not return while this node's cluster file \
-      is invalid or was refused. It also waits for a vipd that is not running yet.
+      It returns when this node is healthy, each address is served and has a ready successor, no failback is pending, \
+      and no node has a cluster file on disk that is invalid or was refused. Until then, it says what it waits for. A \
+      third node that is drained or down is no reason, and an address with a single node needs no successor.
 
       Exit codes: 0 the next node may be taken away; 1 the timeout has passed, or vipd cannot be asked; 64 usage error.
       """)
   private static let pollInterval: Duration = .milliseconds(200)
   /// A healthy cluster takes this long to repeat its checks.
   private static let usualTime: Duration = .seconds(3)
-  /// A check that has failed may pass long before its next regular run.
-  private static let recheckInterval: Duration = .seconds(5)
   private static let maxListedAddresses: Int = 4
 
   @Option(help: ArgumentHelp("Give up after this time, at least 2s. \(TimeSpan.examples)", valueName: "time"))
@@ -42,7 +39,7 @@ struct WaitCommand: AsyncParsableCommand {
     let client = ControlClient(endpoint: daemon.endpoint, timeout: DaemonOptions.standardTimeout)
     let start = ContinuousClock.now
     var shown: [String] = []
-    var first: NodeStatus?
+    var first: Duration?
     var lastUptime: Duration = .zero
     while true {
       let waited = ContinuousClock.now - start
@@ -50,16 +47,12 @@ struct WaitCommand: AsyncParsableCommand {
       do throws(ClientFailure) {
         let status = try await client.status()
         let hasRestarted: Bool = status.uptime < lastUptime
-        let origin: NodeStatus = hasRestarted ? status : first ?? status
-        first = origin
+        let begin: Duration = hasRestarted ? status.uptime : first ?? status.uptime
+        first = begin
         lastUptime = status.uptime
-        let begin: Duration = origin.uptime
-        let hasAsked: Bool = status.hasRequestedRecheck(since: max(begin, status.uptime - Self.recheckInterval))
-        if !hasAsked, status.freshness != nil { try await client.requestRecheck() }
-        var reasons: [(address: String?, reason: WaitReason)] = status.waitReasons(
-          since: begin, plainNodes: assumeReady)
-        if status.hasRegularResults(since: origin) { reasons.removeAll { $0.reason == .oldVersion } }
-        lines = Self.lines(for: reasons)
+        let hasAsked: Bool = status.hasRequestedRecheck(since: max(begin, status.uptime - Rechecks.requestInterval))
+        if !hasAsked { try await client.requestRecheck() }
+        lines = Self.lines(for: status.waitReasons(since: begin, plainNodes: assumeReady))
         if lines.isEmpty { return Terminal.write(printable("ready; \(status.summary.firstLine)") + "\n") }
       } catch {
         guard error.isOutage else { throw error }

@@ -45,7 +45,7 @@ final class ApplyAgent {
     case .readKey: return .key(try NodeFiles.key())
     case .stage(let change): return .trial(try await stage(change))
     case .observe(let asksForRecheck): return .host(try await observe(asksForRecheck: asksForRecheck))
-    case .install(let isForced): try await install(isForced: isForced)
+    case .install: try await install()
     case .restore: try await restore()
     case .commit:
       let hasForeignEdit: Bool = !before.isFileInEffect && files.original != change?.file
@@ -68,8 +68,9 @@ final class ApplyAgent {
     var host: HostState = HostState(
       digest: try files.read().map(ClusterFile.digest), keyFingerprint: NodeFiles.keyFingerprint)
     guard let status = try await status() else { return host }
-    guard status.freshness != nil else {
-      throw CommandFailure("vipd \(printable(status.version)) is still running (upgrade and restart it first)")
+    // That vipd would remove a holder without asking who takes over.
+    guard status.freshness.probedAt != nil else {
+      throw CommandFailure("vipd \(printable(status.version)) is still running (restart it to finish the upgrade)")
     }
     if asksForRecheck {
       recheck = status.uptime
@@ -106,7 +107,8 @@ final class ApplyAgent {
     try files.stage(change.file)
     defer { files.removeStaged() }
     do throws(ClientFailure) {
-      trial.plan = try await client(for: change).reload(ReloadRequest(isDryRun: true, isStaged: true)).plan
+      let request = ReloadRequest(isDryRun: true, isForced: change.isForced, isStaged: true)
+      trial.plan = try await client(for: change).reload(request).plan
     } catch {
       guard case .notApplied(_, let plan) = error else { throw error }
       trial.plan = plan
@@ -129,7 +131,7 @@ final class ApplyAgent {
     return new.compactMap { ScriptValidation($0.command, user: $0.user).problem }.uniqued
   }
 
-  private func install(isForced: Bool) async throws {
+  private func install() async throws {
     guard let change, !isInstalled else { throw CommandFailure("no file is staged") }
     let now: HostState = try await observe()
     guard now.digest == before.digest, now.daemon?.digest == before.daemon?.digest else {
@@ -138,7 +140,7 @@ final class ApplyAgent {
     isInstalled = true
     if let key = change.key { try files.addKey(key) }
     try await files.install(change.file)
-    if before.daemon != nil { _ = try await client(for: change).reload(ReloadRequest(isForced: isForced)) }
+    if before.daemon != nil { _ = try await client(for: change).reload(ReloadRequest(isForced: change.isForced)) }
   }
 
   /// Restores what vipd ran, and what was on disk. The two differ if the admin has edited the node's file in place.

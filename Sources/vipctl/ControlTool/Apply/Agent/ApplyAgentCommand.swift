@@ -22,7 +22,7 @@ struct ApplyAgentCommand: AsyncParsableCommand {
     var agent: ApplyAgent?
     do {
       var input: LineChannel = LineChannel(reading: STDIN_FILENO)
-      try respond(.ready)
+      try respond(.ready(revision: ApplyProtocol.revision))
       var limit: Duration = Self.maxInitialSilence
       while let request = try nextRequest(in: &input, within: exchange(&limit, with: Self.maxSilence), signals: signals)
       {
@@ -63,7 +63,10 @@ struct ApplyAgentCommand: AsyncParsableCommand {
   private func response(to request: ApplyRequest, of agent: inout ApplyAgent?) async -> ApplyResponse {
     do {
       if let agent { return try await agent.perform(request) }
-      guard case .open(let path) = request else { return .failure("the first request must take the lock") }
+      guard case .open(let path, let revision) = request else {
+        return .failure("the first request must take the lock")
+      }
+      try ApplyProtocol.require(revision)
       let opened: ApplyAgent = try await ApplyAgent(path: path)
       agent = opened
       return .host(opened.before)

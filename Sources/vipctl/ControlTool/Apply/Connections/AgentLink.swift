@@ -53,8 +53,6 @@ final class AgentLink {
     guard code == 0 else { throw CommandFailure("cannot start \(words[0]): \(systemError(code))") }
   }
 
-  var hasOlderVipctl: Bool { lastWords.contains("no such command") }
-
   var isOpen: Bool { input != nil }
   /// The descriptors that are readable when ``nextEvent()`` may have news.
   var descriptors: [CInt] { [output, errors].compactMap { $0?.descriptor } }

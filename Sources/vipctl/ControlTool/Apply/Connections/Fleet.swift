@@ -27,13 +27,14 @@ final class Fleet {
     var hasSentPassword: Bool = false
     while !link.isReady {
       switch try nextEvent(of: link, within: Self.shortLimit, isInterruptible: true) {
-      case .response: link.isReady = true
+      case .response(let response):
+        link.isReady = true
+        guard case .ready(let revision) = response else { throw CommandFailure.unexpectedResponse }
+        try ApplyProtocol.require(revision)
       case .passwordPrompt:
         if hasSentPassword { throw WrongPassword() }
         try link.send(password: try askForPassword())
         hasSentPassword = true
-      case .end where link.hasOlderVipctl:
-        throw CommandFailure("it has an older vipd (upgrade it first)")
       case .end: throw CommandFailure("\(link.lastWords) (\(link.commandLine.advice))")
       }
     }

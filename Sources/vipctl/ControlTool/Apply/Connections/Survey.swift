@@ -66,7 +66,8 @@ struct Survey {
     var isOtherHost: Bool = false
     do {
       try fleet.awaitAgent(link)
-      guard case .host(let host) = try fleet.ask(link, to: .open(path: options.path)) else {
+      guard case .host(let host) = try fleet.ask(link, to: .open(path: options.path, revision: ApplyProtocol.revision))
+      else {
         throw CommandFailure.unexpectedResponse
       }
       guard !host.addresses.isDisjoint(with: entry.addresses) else {
@@ -89,7 +90,7 @@ struct Survey {
     } catch {
       try fleet.console.throwIfInterrupted()
       let hasAgent: Bool = link.isReady && !isOtherHost
-      if hasAgent || link.hasOlderVipctl { responders.insert(name) }
+      if hasAgent { responders.insert(name) }
       link.abandon()
       let way: String = isIdentified ? "" : link.commandLine.host.map { "ssh \($0): " } ?? ""
       failures[name, default: []].append("\(way)\(error)")

@@ -3,16 +3,29 @@
 import ControlAPI
 import NetworkTypes
 
+/// Both sides must mean the same by their messages, so each states this number first.
+enum ApplyProtocol {
+  static let revision: Int = 2
+
+  /// - Throws: Unless the other side has this revision.
+  static func require(_ other: Int?) throws {
+    guard other != revision else { return }
+    throw CommandFailure("it has another version of vipd than the host that runs `apply` (\(advice))")
+  }
+
+  static let advice: String = "finish the upgrade on all nodes and on that host first"
+}
+
 /// What the admin's vipctl asks of a node.
 enum ApplyRequest: Codable, Sendable {
   /// Take the node's lock, and describe the host. This comes first, and only once.
-  case open(path: String)
+  case open(path: String, revision: Int?)
   /// Send the cluster key, for a new node.
   case readKey
   /// Try a file, without changing anything.
   case stage(Change)
   /// Replace the cluster file with the staged one, and reload.
-  case install(isForced: Bool)
+  case install
   /// Describe the host. With `recheck`, the nodes first repeat their checks, and only newer evidence counts from then on.
   case observe(recheck: Bool)
   /// Keep the new file.
@@ -29,13 +42,15 @@ enum ApplyRequest: Codable, Sendable {
     var key: [UInt8]?
     /// After this time, the admin's vipctl no longer waits for the trial or the reload.
     var timeLimit: Duration
+    /// Whether the file is applied even if it makes things worse.
+    var isForced: Bool
   }
 }
 
 /// What a node's agent answers.
 enum ApplyResponse: Codable, Sendable {
   /// The agent runs as root. It says so unasked.
-  case ready
+  case ready(revision: Int?)
   case host(HostState)
   case key([UInt8])
   case trial(Trial)
@@ -82,5 +97,5 @@ struct Trial: Codable, Sendable {
   /// The new hooks and alerts whose programs cannot run there.
   var brokenScripts: [String] = []
 
-  var isRefused: Bool { plan?.verdict == .refused || !brokenScripts.isEmpty }
+  var isRefused: Bool { plan?.refusals.isEmpty == false || !brokenScripts.isEmpty }
 }

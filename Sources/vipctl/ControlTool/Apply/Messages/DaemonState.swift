@@ -20,8 +20,6 @@ struct DaemonState: Codable, Sendable {
     var isReached: Bool = false
     /// Whether the holder is new, or its hooks still run.
     var isInTransition: Bool = false
-    /// Whether this node is fit to hold the addresses.
-    var isFitHere: Bool = true
 
     /// Whether this earlier view has a fault that is at least as bad as that of a later one.
     func excuses(_ later: Router) -> Bool {
@@ -64,8 +62,7 @@ extension DaemonState {
       node: status.node, path: status.configuration.file, digest: status.configuration.digest, membership: membership,
       keyFingerprint: status.fingerprint, hooks: status.hooks)
     liveNodes = status.nodes.filter(\.isAlive).map(\.node) + addresses.flatMap(\.holders)
-    let roles: [NodeReport.Role] = status.nodes.first { $0.node == status.node }?.report?.roles ?? []
-    routers = addresses.map { address in Router(address, role: roles.first { $0.name == address.virtualRouter }) }
+    routers = addresses.map(Router.init)
     isReady = status.health.isHealthy && status.drain == nil && addresses.allSatisfy { $0.isReady && $0.state >= .held }
     guard let recheck else { return }
     hasNewEvidence = status.hasOwnEvidence(since: recheck)
@@ -74,9 +71,8 @@ extension DaemonState {
 }
 
 extension DaemonState.Router {
-  fileprivate init(_ address: AddressSummary, role: NodeReport.Role?) {
+  fileprivate init(_ address: AddressSummary) {
     self.init(name: address.virtualRouter, addresses: address.addresses, holders: address.holders)
-    isFitHere = role?.fault == nil || address.state == .unhealthy
     let awaitsProbes: Bool = address.hasJustMoved && address.outsideView != nil
     isInTransition = address.areHooksUnfinished || awaitsProbes
     guard address.state < .held else { return }

@@ -35,6 +35,12 @@ struct ApplyNode: Sendable {
       } else { .standby }
   }
 
+  /// The nodes that give addresses away change after the others that leave, so that none of those gets the addresses.
+  fileprivate var step: (Int, Role) {
+    let givesAddressesAway: Bool = leftRouters.contains { $0.holders.contains(name) }
+    return (role > .leaving ? 2 : givesAddressesAway ? 1 : 0, role)
+  }
+
   /// The name of the cluster to which the host belongs, if `file` is not for that one.
   func otherCluster(than file: ClusterConfiguration) -> String? {
     // A node that a file has removed, and that still runs, has no virtual router.
@@ -65,26 +71,11 @@ struct ApplyNode: Sendable {
 extension [ApplyNode] {
   /// The nodes in the order in which they change. In each role, the last node of the file is first.
   func ordered(as names: [String]) -> [ApplyNode] {
-    names.reversed().compactMap { name in first { $0.name == name } }.sorted { $0.role < $1.role }
+    names.reversed().compactMap { name in first { $0.name == name } }.sorted { $0.step < $1.step }
   }
 
   /// Whether a vipd hears this node, or sees it hold an address.
   func isAlive(_ name: String) -> Bool { contains { $0.before.daemon?.liveNodes.contains(name) == true } }
-
-  /// Why clients would suffer because a holder leaves a virtual router; nil if each has a fit successor that stays.
-  var obstacleToLeaving: String? {
-    for node in self {
-      for router in node.leftRouters where router.holders.contains(node.name) {
-        func isSame(_ other: DaemonState.Router) -> Bool { router.isSame(asNamed: other.name, with: other.addresses) }
-        let staying: [ApplyNode] = filter { !$0.leftRouters.contains(where: isSame) }
-        let successors: [DaemonState.Router] = staying.flatMap { $0.before.daemon?.routers.filter(isSame) ?? [] }
-        if successors.contains(where: \.isFitHere) { continue }
-        return
-          "\(node.name) holds \(router.addresses.first ?? router.name), and no node of the new file is ready to take over"
-      }
-    }
-    return nil
-  }
 
   /// The node whose key file the nodes without a key get: one that runs with that key, or else any that has one.
   var keyDonor: ApplyNode? {

@@ -1,0 +1,106 @@
+import Glibc
+import Status
+import TestTraits
+import Testbed
+import Testing
+
+@testable import ClusterSupport
+
+/// Commands judge the successor by evidence that is newer than they are.
+@Suite("New evidence before a planned move", .secondTier, .runsClusters, .printsDaemonLogs)
+struct NewEvidenceTests {
+  /// A check that only a recheck runs, and that fails while /run/broken exists.
+  private static let rare = ClusterFile(
+    trackers: ["app": "script: [/usr/bin/test, '!', -e, /run/broken], interval: 1h, timeout: 10s, fall: 3"],
+    more: ["preempt: false"])
+
+  @Test("A successor that has just broken is awaited, and a holder that has just broken still leaves")
+  func failedRun() async throws {
+    try await Cluster.with(Self.rare, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
+      for node in cluster.testbed.nodes { try node.perform("touch /run/broken") }
+      let move = try cluster["n1"].ask("/v1/move?to=n2", method: "POST")
+      #expect(move.status == 422 && move.text.contains("the last run of app has failed"), "\(move)")
+      try await cluster.expectMove {
+        let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain"])
+        try await cluster.wait(until: "it waits") { drain.log.contains("waiting until app passes on n2") }
+        try cluster["n2"].perform("rm /run/broken")
+        #expect(try await drain.wait().isSuccess && !drain.log.contains("and ready"), "\(drain.log)")
+      }
+    }
+  }
+
+  @Test("A port that has closed since the last survey stops a drain")
+  func closedSinceSurvey() async throws {
+    let file = ClusterFile(more: ["verify: {tcp: 80, failover: true}", "preempt: false"])
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
+      try cluster["n2"].filterInput("iifname eth0 tcp dport 80 drop")
+      let drain = try cluster["n1"].ask("/v1/drain", method: "POST")
+      #expect(drain.status == 422 && drain.text.contains("port 80 is closed on n2"), "\(drain)")
+    }
+  }
+
+  @Test("A drain that is interrupted while it awaits a check changes nothing, and a forced one awaits nothing")
+  func interruption() async throws {
+    let script = "while [ -e /run/hold ]; do touch /run/held; sleep 0.1; done"
+    let file = ClusterFile(trackers: [
+      "app": "script: [/bin/sh, -c, '\(script)'], root: true, interval: 1h, timeout: 10m"
+    ])
+    try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try await cluster.awaitStatus(on: "n1", saying: "n2, ready")
+      try cluster["n2"].perform("touch /run/hold")
+      let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain"])
+      try await cluster.wait(until: "the check runs") { try cluster["n2"].shell("ls /run").contains("held") }
+      drain.send(SIGINT)
+      try await cluster.wait(until: "vipd has given the drain up") {
+        try cluster["n1"].ask("/v1/drain?wait=true", method: "POST").status == 422
+      }
+      #expect(try cluster.status("n1").drain == nil)
+      try await cluster.expectMove { try cluster.command("drain", "--force", on: "n1") }
+    }
+  }
+
+  @Test("A file removes the holder only if its successor is ready")
+  func removal() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster["n2"].perform("ip route add default via 10.0.10.1")
+      try await cluster.wait(until: "n2 has saved its route") {
+        try cluster["n2"].shell("cat /run/vipd/state.json").contains("uplinks")
+      }
+      try cluster["n2"].perform("ip route del default")
+      try cluster["n1"].write(cluster.fileText.replacing(/.*name: n1.*\n/, with: ""), toRun: "rehearsal/vipd.yaml")
+      let refused = try cluster.vipctl("reload", on: "n1")
+      #expect(refused.status == .exited(1) && refused.output.contains("has lost its default route"), "\(refused)")
+      #expect(!refused.output.contains("reload --force"), "\(refused)")
+      try cluster["n2"].perform("ip route add default via 10.0.10.1")
+      try await cluster.expectMove { try cluster.command("reload", on: "n1") }
+    }
+  }
+
+  @Test("An invalid file stops `wait` on the other nodes, and `drain` names --force only beside a ready successor")
+  func invalidFile() async throws {
+    try await Cluster.with(Self.rare, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("wait", "--timeout", "30s", on: "n2")
+      try cluster["n1"].write(cluster.fileText + "nonsense: [\n", toRun: "rehearsal/vipd.yaml")
+      let wait = try cluster.vipctl("wait", "--timeout", "4s", on: "n2")
+      #expect(wait.status == .exited(1) && wait.output.contains(/on n1, .* is invalid/), "\(wait)")
+      #expect(try cluster.vipctl("drain", on: "n1").output.contains(/if you will correct .*--force/))
+      try cluster["n2"].perform("touch /run/broken")
+      let drain = try cluster.vipctl("drain", on: "n1").output
+      #expect(drain.contains(/has failed.*is invalid/) && !drain.contains("--force"), "\(drain)")
+    }
+  }
+
+  @Test("A plain `resume` keeps the demotion of a node that is both closed and cut off")
+  func resumeWithTwoConcerns() async throws {
+    try await Cluster.withReachableAddress(ClusterFile(more: ["verify: {tcp: 80, failover: true}"])) { cluster in
+      try await cluster.inject(.portDropsIP, on: "n1")
+      try await cluster.holder(is: "n2")
+      try await cluster.awaitStatus(on: "n1", saying: "n1 is likely at fault")
+      #expect(try cluster.vipctl("resume", on: "n1").output.contains("it stays demoted"))
+    }
+  }
+}

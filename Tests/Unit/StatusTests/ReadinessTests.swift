@@ -1,0 +1,135 @@
+import Failover
+import ProblemTypes
+import Testing
+import TextOutput
+
+@testable import Status
+
+/// What the reports say against swarm2, the successor of swarm1, when a command asks for new evidence.
+struct ReadinessTests {
+  struct Facts: Sendable {
+    var local = swarm1()
+    var reports = ["swarm2": report(priority: 150), "swarm3": report(priority: 100)]
+    /// The nodes that have responded to the command's request: in full, and only with their probes.
+    var checked = ["swarm2"]
+    var probed: [String] = []
+
+    var view: ClusterView {
+      func recheck(of node: String) -> Rechecks.Message {
+        Rechecks.Message(
+          request: .seconds(100), responses: ["swarm1": .seconds(checked.contains(node) ? 100 : 50)],
+          probeResponses: ["swarm1": .seconds(probed.contains(node) ? 100 : 50)])
+      }
+      var local = local
+      var reports = reports
+      local.recheck = recheck(of: "swarm1")
+      for node in reports.keys { reports[node]?.recheck = recheck(of: node) }
+      return clusterView(local, reports: reports)
+    }
+
+    /// With `failover: true`, these nodes have last found the port of swarm2 closed, and all other ports are open.
+    mutating func survey(closedFor observers: [String] = [], probed: [String]) {
+      self.probed = probed
+      local.elections[0].failsOver = true
+      local.elections[0].verifiedPort = 443
+      func result(of node: String) -> Reachability {
+        let closed = observers.contains(node) ? ["swarm2"] : []
+        let open = ["swarm1", "swarm2", "swarm3"].filter { $0 != node && !closed.contains($0) }
+        return Reachability(result: .reachable, portSurvey: PortSurvey(openNodes: open, closedNodes: closed))
+      }
+      local.report.roles[0].reachability = result(of: "swarm1")
+      for node in reports.keys { reports[node]?.report.roles[0].reachability = result(of: node) }
+    }
+
+    mutating func loseVLAN(on nodes: [String]) {
+      for node in nodes {
+        var loss = Problem(.silentNetwork, virtualRouter: "ingress", subject: node, "lost")
+        loss.peer = "swarm1"
+        reports[node]?.report.health.problems.append(loss)
+      }
+    }
+  }
+
+  struct Row: Sendable, CustomTestStringConvertible {
+    let testDescription: String
+    let expected: [Concern]
+    var facts = Facts()
+
+    init(_ name: String, _ expected: [Concern], _ change: (inout Facts) -> Void) {
+      testDescription = name
+      self.expected = expected
+      change(&facts)
+    }
+  }
+
+  static let closed = Concern.closedPort(port: "port 443")
+  static let unsurveyed = Concern.unsurveyedPort(port: "port 443")
+  static let rows: [Row] = [
+    Row("only the successor has responded", []) { _ in },
+    Row("all but the successor have", [.oldEvidence]) { $0.checked = ["swarm1", "swarm3"] },
+    Row("its probes alone do not count", [.oldEvidence]) {
+      $0.checked = []
+      $0.probed = ["swarm2"]
+    },
+    Row("its last run has failed", [.failedRun(check: "app")]) {
+      $0.checked = []
+      $0.reports["swarm2"]?.report.roles[0].failedRun = "app"
+    },
+    Row("its port was open before the command", [unsurveyed]) { $0.survey(probed: []) },
+    Row("a holder with a failing check finds it open", []) { $0.survey(probed: ["swarm1"]) },
+    Row("only a third node has looked yet", []) { $0.survey(closedFor: ["swarm1"], probed: ["swarm3"]) },
+    Row("a node of 0.13 has looked", []) {
+      $0.survey(probed: [])
+      $0.checked = ["swarm2", "swarm3"]
+    },
+    Row("one finds it closed, and one is still to look", [unsurveyed]) {
+      $0.survey(closedFor: ["swarm1"], probed: ["swarm1"])
+    },
+    Row("the old survey of a drained node neither helps nor delays", [closed]) {
+      $0.reports["swarm3"] = report(priority: 1, isDrained: true)
+      $0.survey(closedFor: ["swarm1"], probed: ["swarm1"])
+    },
+    Row("a third node still hears the holder", [.silentNetwork(holder: "swarm1")]) { $0.loseVLAN(on: ["swarm2"]) },
+    Row("no standby does", []) { $0.loseVLAN(on: ["swarm2", "swarm3"]) },
+    Row("in a pair, nobody can tell", []) {
+      $0.loseVLAN(on: ["swarm2"])
+      $0.reports["swarm3"]?.age = .seconds(60)
+    },
+    Row("no concern hides another", [.lostRoute(gap: .lasting), closed, .unprovenRepair]) {
+      $0.survey(closedFor: ["swarm1", "swarm3"], probed: ["swarm1", "swarm3"])
+      $0.reports["swarm2"]?.report.roles[0].routeGaps = [.ipv4: .lasting]
+      $0.reports["swarm2"]?.report.roles[0].isRepairUnproven = true
+    },
+  ]
+
+  @Test(arguments: rows)
+  func concerns(row: Row) {
+    #expect(row.facts.view.readiness(since: .seconds(100)).values.first?["swarm2"] == row.expected)
+  }
+
+  @Test("A successor without its VLAN is not ready, and the headline does not deny that a third node is")
+  func lostVLAN() {
+    var facts = Facts()
+    facts.loseVLAN(on: ["swarm2"])
+    let summary = facts.view.summary
+    #expect(summary.addresses[0].nextInWords == "swarm2, not ready: its switch port may lack the VLAN")
+    #expect(summary.problems.map(\.kind) == [.oneWay] && !summary.firstLine.contains("no standby"))
+  }
+
+  @Test("The JSON has the concerns, and one from a later version is skipped")
+  func json() throws {
+    var facts = Facts()
+    facts.reports["swarm2"]?.report.roles[0].routeGaps = [.ipv4: .brief]
+    facts.reports["swarm2"]?.report.roles[0].isRepairUnproven = true
+    let text = try JSON.line(facts.view.summary.addresses[0]).replacing("unprovenRepair", with: "later")
+    #expect(try JSON.decode(AddressSummary.self, from: text.utf8).readiness["swarm2"] == [.lostRoute(gap: .brief)])
+  }
+
+  @Test("A failed run and a broken file reach the other nodes")
+  func wire() {
+    var sent = report(priority: 150).report
+    sent.roles[0].failedRun = "app"
+    sent.restartObstacle = "vipd.yaml is invalid"
+    #expect(sent.received == sent)
+  }
+}
