@@ -369,7 +369,7 @@ extension RunningNode: ControlSource {
     case .drain(let request):
       let handler = DrainHandler(
         context: context, drains: drains, connections: setup.connections, inquiry: inquiry, reloader: reloader)
-      return ControlConfirmation(try await handler.drain(request))
+      return try await handler.drain(request)
     case .resume(let scope):
       let handler = ResumeHandler(context: context, drains: drains, monitor: monitor, readiness: await view().readiness)
       return ControlConfirmation(try await handler.resume(scope))

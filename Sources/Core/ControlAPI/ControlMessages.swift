@@ -26,7 +26,7 @@ public struct ControlFailure: Codable, Sendable, Hashable, Error, CustomStringCo
 /// The body of the response to a successful command: `{"message": "…"}`.
 public struct ControlConfirmation: Codable, Sendable, Hashable {
   public var message: String
-  /// The names of the virtual routers that a move has chosen; nil for other commands.
+  /// The names of the virtual routers that a move has chosen, or a drain has handed over; nil for other commands.
   public var virtualRouters: [String]?
   /// The warnings about the file that a reload has applied, one line each; nil for other commands.
   public var warnings: [String]?

@@ -23,7 +23,7 @@ struct DrainHandler {
   private var driver: NodeDriver { context.driver }
 
   /// Returns a message for the admin when other nodes have the addresses. A drain that fails is taken back.
-  nonisolated(nonsending) func drain(_ request: DrainRequest) async throws(ControlFailure) -> String {
+  nonisolated(nonsending) func drain(_ request: DrainRequest) async throws(ControlFailure) -> ControlConfirmation {
     try await requirePossible(request)
     let observer = HandoverObserver(driver: driver)
     let held = driver.node.routers.filter(\.isActive).map(\.configuration)
@@ -47,7 +47,7 @@ struct DrainHandler {
     let outcome = confirmation(of: request, handedOver: held) + leftoverWarning
     // The drain stays in effect, but `vipctl drain --for 1h && reboot` must not go on.
     guard warning.isEmpty else { throw ControlFailure(outcome + warning) }
-    return outcome
+    return ControlConfirmation(outcome, virtualRouters: held.map(\.name))
   }
 
   // MARK: Steps of a drain
@@ -60,7 +60,7 @@ struct DrainHandler {
     guard !request.isForced else { return }
     await reloader.examineDisk()
     var verdict: HandoverVerdict = try await inquiry.verdict(on: .drain, awaiting: .evidence)
-    if let obstacle = reloader.disk.restartObstacle { verdict.reasons.append(.init(restartObstacle: obstacle)) }
+    if let obstacle = reloader.disk.restartObstacle { verdict.add(restartObstacle: obstacle) }
     guard verdict.isAdmitted else { throw ControlFailure(verdict, prefix: refusalPrefix) }
   }
 

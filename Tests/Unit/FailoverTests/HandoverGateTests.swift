@@ -182,12 +182,18 @@ struct HandoverGateTests {
 
   @Test("--force is named only if its condition covers all reasons")
   func severalReasons() throws {
-    let file = HandoverVerdict.Reason(restartObstacle: "the file is invalid")
-    #expect(HandoverVerdict(reasons: [file]).message.contains(/if you will correct [^;]*--force/))
+    func message(of harness: ChannelHarness) throws -> String {
+      var verdict = try harness.verdict(on: .drain)
+      verdict.add(restartObstacle: "the file is invalid")
+      return verdict.message
+    }
+    #expect(try message(of: Self.pair).contains(/if you will correct [^;]*--force/))
     let sick = Self.pair.after(Self.failedCheck, on: 1)
-    var verdict = try sick.verdict(on: .drain)
-    verdict.reasons.append(file)
-    #expect(verdict.message.contains(/not healthy.*the file is invalid/) && !verdict.message.contains("--force"))
+    #expect(try message(of: sick).contains(/not healthy.*the file is invalid$/))
+    var plain = Self.pair
+    plain.tell(1, .keys(Self.otherKeys))
+    plain.run(for: .seconds(4))
+    #expect(try message(of: plain) == "the file is invalid")
     let lacking = Readiness(concerns: ["n2": [.missingAddress(address: ip("10.0.0.40"), isSettled: true)]])
     #expect(try !sick.verdict(on: .drain, given: lacking).message.contains("--force"))
   }
@@ -217,6 +223,16 @@ struct HandoverGateTests {
     }
   }
 
+  @Test("The member behind a plain peer is judged too, because that peer may run no VRRP daemon")
+  func memberBehindPlainPeer() throws {
+    var harness = Self.trio
+    harness.tell(1, .keys(Self.otherKeys))
+    harness.run(for: .seconds(4))
+    #expect(try harness.verdict(on: .drain).isAdmitted)
+    let readiness = Readiness(concerns: ["n3": [.lostRoute(gap: .lasting)]])
+    #expect(try harness.verdict(on: .drain, given: readiness).message.contains("clients may not reach n3"))
+  }
+
   // MARK: A file that removes the holder
 
   @Test("`apply` passes over the standbys that it removes first, and a reload does not", arguments: [true, false])
@@ -226,11 +242,15 @@ struct HandoverGateTests {
     #expect(verdict.isAdmitted == isRollout)
   }
 
-  @Test("A holder leaves for an unhealthy node only if it is unhealthy itself, and never for nobody")
+  @Test("A holder leaves for an unhealthy node only if it has the same fault, and never for nobody")
   func removalBesideUnfitNode() throws {
     let sick = Self.pair.after(Self.failedCheck, on: 1)
     #expect(try sick.verdict(on: Self.removal).message.contains("its successor is not healthy"))
-    #expect(try sick.after(Self.failedCheck, on: 0).verdict(on: Self.removal).isAdmitted)
+    for (fault, isShared) in [("proxy fails", true), ("it is demoted", false)] {
+      let readiness = Readiness(concerns: ["n1": [.unfit(fault: fault)], "n2": [.unfit(fault: "proxy fails")]])
+      #expect(
+        try sick.after(Self.failedCheck, on: 0).verdict(on: Self.removal, given: readiness).isAdmitted == isShared)
+    }
     let alone = Self.pair.after(Self.forcedDrain, on: 1).after(Self.failedCheck, on: 0)
     #expect(try alone.verdict(on: Self.removal).message.contains("no other node can take over"))
   }

@@ -33,7 +33,9 @@ public struct HandoverGate {
   public func verdict(on command: Command) -> HandoverVerdict {
     switch command {
     case .drain:
-      return HandoverVerdict(reasons: node.routers.flatMap(reasonsAgainstDrain))
+      return HandoverVerdict(
+        reasons: node.routers.flatMap(reasonsAgainstDrain),
+        hasUnknownSuccessor: node.routers.contains { $0.isActive && successorIfDrained(in: $0) == .plainVRRP })
     case .move(let vrids, let target):
       return HandoverVerdict(reasons: vrids.flatMap { reasonsAgainstMove(of: $0, to: target) })
     case .removal(let remaining, let isRollout):
@@ -52,28 +54,46 @@ public struct HandoverGate {
     let asLastOpenNode: [Reason] = closedPeers.map { [reasonOfLastOpenNode(in: router, beside: $0)] } ?? []
     guard router.isActive else { return asLastOpenNode }
 
-    var drained = Fitness(.least, of: router.configuration.healthyPriority)
-    drained.isHealthy = false
-    let successor: Successor? = router.election.chooseSuccessor(for: drained, at: now)
-    // Another VRRP implementation does not report its health.
-    if successor == .plainVRRP { return router.election.phase.handover == nil ? [] : asLastOpenNode }
-    guard case .member(let address) = successor else {
+    let name: String
+    switch successorIfDrained(in: router) {
+    case .member(let address): name = router.name(of: address)
+    case .plainVRRP:
+      // Another VRRP implementation does not report its health. If it does not take over, a healthy member does.
+      guard case .member(let address) = successorIfDrained(in: router, except: [.plainVRRP]),
+        fault(of: router.name(of: address), in: router) == nil
+      else { return router.election.phase.handover == nil ? [] : asLastOpenNode }
+      name = router.name(of: address)
+    case nil:
       let finding: String = router.awaitsHealthySuccessor(at: now) ? Self.unhealthySuccessor : Self.noSuccessor
       guard case .member(let address) = router.election.chooseSuccessor(for: .absent, at: now) else {
         return [reasonOfUnfitPeers(finding, in: router, forceAdvice: nil)]
       }
-      let forceAdvice: String? = forceAdvice(toward: address, in: router)
-      return [reasonOfUnfitPeers(finding, in: router, forceAdvice: forceAdvice)]
-        + reportedReasons(against: router.name(of: address), in: router, at: .handover, suggestsDrain: false)
+      return reasonsAgainstDrain(finding, ifForcedTo: router.name(of: address), in: router)
     }
-    let name: String = router.name(of: address)
-    var reasons: [Reason] = reportedReasons(against: name, in: router, at: .handover, suggestsDrain: true)
-    if unfitness(of: name, in: router, at: .handover) != nil {
-      let forceAdvice: String? = forceAdvice(toward: address, in: router)
-      reasons.insert(reasonOfUnfitPeers(Self.unhealthySuccessor, in: router, forceAdvice: forceAdvice), at: 0)
+    guard unfitness(of: name, in: router, at: .handover) == nil else {
+      return reasonsAgainstDrain(Self.unhealthySuccessor, ifForcedTo: name, in: router)
     }
+    let reasons: [Reason] = reportedReasons(against: name, in: router, at: .handover, suggestsDrain: true)
     let isOnlyReason: Bool = reasons.allSatisfy(\.isMissingEvidence) && closedPeers?.nodes.contains(name) == true
     return isOnlyReason ? reasons + asLastOpenNode : reasons
+  }
+
+  private func successorIfDrained(in router: RouterController, except passedOver: Set<Successor> = []) -> Successor? {
+    var drained = Fitness(.least, of: router.configuration.healthyPriority)
+    drained.isHealthy = false
+    return router.election.chooseSuccessor(for: drained, except: passedOver, at: now)
+  }
+
+  /// The finding that no node is fit, and all else that is known against the one that a forced drain would choose.
+  private func reasonsAgainstDrain(_ finding: String, ifForcedTo name: String, in router: RouterController) -> [Reason]
+  {
+    // A drained node may answer now, and reboot in a moment.
+    let isDrained: Bool = router.members[name]?.report.fitness.isLastResort == true
+    let advice: String =
+      "run `vipctl drain --force` only if \(name) answers a client directly; otherwise, clients may get no answer"
+    let others: [Reason] = reportedReasons(against: name, in: router, at: .handover, suggestsDrain: false)
+    return [reasonOfUnfitPeers(finding, in: router, forceAdvice: isDrained ? nil : advice)]
+      + others.filter { !$0.isMissingEvidence }
   }
 
   private func reasonsAgainstMove(of vrid: VRID, to target: String) -> [Reason] {
@@ -89,24 +109,35 @@ public struct HandoverGate {
   private func reasonsAgainstLeaving(_ router: RouterController, to staying: Set<String>, isRollout: Bool) -> [Reason] {
     let leaving: [MemberState] = router.members.states.filter { isRollout && !staying.contains($0.node) }
     let passedOver: Set<Successor> = Set(leaving.map { .member($0.address) })
-    guard case .member(let address) = router.election.chooseSuccessor(for: .absent, except: passedOver, at: now) else {
-      guard router.election.conditions.hasPlainPeer else {
-        return [reasonOfUnfitPeers(Self.noSuccessor, in: router, forceAdvice: nil)]
-      }
-      // A host that sends no hellos may run keepalived. But `apply` changes only nodes of vipd, which should be running.
-      let text: String = "\(router.configuration.name): its successor sends no vipd messages, so its health is unknown"
-      let advice: String = "add --force only if that node runs a VRRP daemon, and answers a client directly"
-      return isRollout ? [Reason(text, .certain, forceAdvice: advice)] : []
+    let first: Successor? = router.election.chooseSuccessor(for: .absent, except: passedOver, at: now)
+    // A host that sends no hellos may run keepalived. But `apply` changes only nodes of vipd, which should be running.
+    if first == .plainVRRP, isRollout, router.election.conditions.hasPlainPeer {
+      let cause: String = "its successor sends no vipd messages, so its health is unknown"
+      let remedy: String = "if that node answers a client directly, run `vipctl drain` on \(router.nodeName) first"
+      return [Reason("\(router.configuration.name): \(cause) (\(remedy))", .certain)]
+    }
+    let member: Successor? = router.election.chooseSuccessor(
+      for: .absent, except: passedOver.union([.plainVRRP]), at: now)
+    guard case .member(let address) = member else {
+      if router.election.conditions.hasPlainPeer { return [] }
+      return [reasonOfUnfitPeers(Self.noSuccessor, in: router, forceAdvice: nil)]
     }
     let name: String = router.name(of: address)
     // A successor that has the file already no longer reports to this node, and takes the addresses anyway.
     guard router.members[name]?.report.namesReceiver == true else { return [] }
     let reasons: [Reason] = reportedReasons(against: name, in: router, at: .removal, suggestsDrain: true)
-    // A fault on all nodes must not block the file, which may be its repair.
-    let isHolderFit: Bool = router.participation.fitness.isHealthy || router.participation.isOnlyDrained
     guard unfitness(of: name, in: router, at: .removal) != nil else { return reasons }
-    guard isHolderFit else { return reasons.filter { !$0.isMissingEvidence } }
-    return [reasonOfUnfitPeers(Self.unhealthySuccessor, in: router, forceAdvice: nil)] + reasons
+    let findings: [Reason] = reasons.filter { !$0.isMissingEvidence }
+    if first == .plainVRRP || isNoWorseThanHolder(name, in: router) { return findings }
+    return [reasonOfUnfitPeers(Self.unhealthySuccessor, in: router, forceAdvice: nil)] + findings
+  }
+
+  /// A fault on all nodes must not block a file, which may be its repair.
+  private func isNoWorseThanHolder(_ name: String, in router: RouterController) -> Bool {
+    guard let readiness = readiness[router.vrid], router.members[name]?.report.fitness.isLastResort == false else {
+      return false
+    }
+    return readiness.isOutage || readiness[name].contains { $0.isUnfit && readiness[router.nodeName].contains($0) }
   }
 
   /// Why `vipctl move` cannot pin the addresses to a node, however fit that is.
@@ -203,13 +234,6 @@ public struct HandoverGate {
     return Reason(
       "\(router.configuration.name): \(finding)\(details); wait for a ready node (see `vipctl status`)", .certain,
       forceAdvice: forceAdvice)
-  }
-
-  /// Nil toward a last resort: a drained node may answer now, and reboot in a moment.
-  private func forceAdvice(toward address: IPAddress, in router: RouterController) -> String? {
-    guard router.members.states.current(address, at: now)?.report.fitness.isLastResort == false else { return nil }
-    return "run `vipctl drain --force` only if \(router.name(of: address)) answers a client directly; "
-      + "otherwise, clients may get no answer"
   }
 
   /// The members that the configuration lets hold the addresses.

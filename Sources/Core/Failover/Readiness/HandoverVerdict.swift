@@ -3,7 +3,7 @@ import TextOutput
 /// Whether a command may give addresses away now and, if not, what to tell the admin.
 public struct HandoverVerdict: Sendable, Equatable {
   /// One reason against the command.
-  public struct Reason: Sendable, Equatable {
+  struct Reason: Sendable, Equatable {
     /// Whether waiting can help.
     enum Outlook: Sendable, Equatable {
       /// Hellos show it, and new reports would not change that.
@@ -28,14 +28,6 @@ public struct HandoverVerdict: Sendable, Equatable {
       self.forceAdvice = forceAdvice
     }
 
-    /// The reason that a reboot, which usually follows a drain, would not bring the same vipd back.
-    public init(restartObstacle: String) {
-      self.init(
-        restartObstacle, .lasting,
-        forceAdvice:
-          "if you will correct that before vipd or the host restarts, `vipctl drain --force` drains it anyway")
-    }
-
     var isMissingEvidence: Bool {
       if case .unknown = outlook { true } else { false }
     }
@@ -48,7 +40,16 @@ public struct HandoverVerdict: Sendable, Equatable {
     }
   }
 
-  public var reasons: [Reason]
+  var reasons: [Reason]
+  /// Whether some addresses would go to a host that sends no hellos, and may run no VRRP daemon at all.
+  var hasUnknownSuccessor: Bool = false
+
+  /// Adds the reason that a reboot, which usually follows a drain, would not bring the same vipd back.
+  public mutating func add(restartObstacle: String) {
+    let condition: String = "if you will correct that before vipd or the host restarts"
+    let advice: String = "\(condition), `vipctl drain --force` drains it anyway"
+    reasons.append(Reason(restartObstacle, .lasting, forceAdvice: hasUnknownSuccessor ? nil : advice))
+  }
 
   public var isAdmitted: Bool { reasons.isEmpty }
 
@@ -63,7 +64,7 @@ public struct HandoverVerdict: Sendable, Equatable {
 
   /// All reasons. `--force` overrides them all at once, so it is named only if one condition covers them all.
   public var message: String {
-    let advice: [String?] = shownReasons.map(\.forceAdvice).uniqued
+    let advice: [String?] = reasons.map(\.forceAdvice).uniqued
     let sharedAdvice: [String] = advice.count == 1 ? advice.compactMap(\.self) : []
     return (shownReasons.map(\.text).uniqued + sharedAdvice).joined(separator: "; ")
   }

@@ -57,8 +57,20 @@ struct DrainCommand: AsyncParsableCommand {
     let request = HandoverRequest(
       client: daemon.client,
       send: { try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil) },
-      preamble: status.successorLines, hints: \.resumeHintsForSuccessors)
-    let before: NodeStatus = try await request.run(from: status).before
+      hints: \.resumeHintsForSuccessors)
+    let success: HandoverRequest.Success = try await request.run(from: status)
+    var before: NodeStatus = success.before
+    // An address may have failed back to this node while vipd waited.
+    for (index, address) in before.summary.addresses.enumerated()
+    where success.confirmation.virtualRouters?.contains(address.virtualRouter) == true
+      && !address.holders.contains(before.node)
+    {
+      before.summary.addresses[index].holders = [before.node]
+    }
+    if !success.hasWaited, let after = try? await daemon.client.status() {
+      for line in success.before.successorLines(confirmedBy: after) { Terminal.writeToStandardError(line) }
+    }
+    Terminal.write(printable(success.confirmation.message) + "\n")
     try await perform(DrainProcedure(after: before, isForced: force, waitLimit: wait?.duration), on: before.node)
     if wait != nil { Terminal.write("no connections are left on \(printable(before.node))\n") }
   }
@@ -90,7 +102,8 @@ struct DrainCommand: AsyncParsableCommand {
         outcome = .resumed
       case .moveBack(let routers):
         do {
-          outcome = .movedBack(try await client.move(routers, to: node).message)
+          let request = HandoverRequest(client: client, send: { try await client.move(routers, to: node) })
+          outcome = .movedBack(try await request.run(from: client.status()).confirmation.message)
         } catch {
           outcome = .movedBack("\(node) is resumed, but cannot take it back: \(error)")
         }

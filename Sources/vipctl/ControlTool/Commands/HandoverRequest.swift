@@ -12,18 +12,22 @@ struct HandoverRequest {
   /// A healthy cluster with quick checks has handed over by then.
   private static let usualTime: Duration = .seconds(4)
 
+  /// What has become of the request.
+  struct Success {
+    let confirmation: ControlConfirmation
+    /// The status from just before the attempt that has succeeded.
+    let before: NodeStatus
+    /// Whether the admin was told of a concern that had to pass first.
+    let hasWaited: Bool
+  }
+
   let client: ControlClient
   let send: () async throws -> ControlConfirmation
-  /// The lines to print before the confirmation. They are out of date if the command has had to wait.
-  var preamble: [String] = []
   /// The advice to print after a refusal.
-  let hints: (NodeStatus) -> [String]
+  var hints: (NodeStatus) -> [String] = { _ in [] }
 
-  /// Prints vipd's confirmation.
-  ///
   /// - Parameter status: the present status.
-  /// - Returns: The confirmation, and the status from just before the request that has succeeded.
-  func run(from status: NodeStatus) async throws -> (confirmation: ControlConfirmation, before: NodeStatus) {
+  func run(from status: NodeStatus) async throws -> Success {
     let deadline = ContinuousClock.now + Self.maxWait
     var before = status
     var announcedCondition: String?
@@ -34,10 +38,7 @@ struct HandoverRequest {
     defer { notice.cancel() }
     while true {
       do {
-        let confirmation = try await send()
-        if announcedCondition == nil { for line in preamble { Terminal.writeToStandardError(line) } }
-        Terminal.write(printable(confirmation.message) + "\n")
-        return (confirmation, before)
+        return Success(confirmation: try await send(), before: before, hasWaited: announcedCondition != nil)
       } catch ClientFailure.premature(_, let condition) where ContinuousClock.now < deadline {
         notice.cancel()
         if condition != announcedCondition {

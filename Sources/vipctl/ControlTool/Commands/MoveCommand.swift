@@ -1,5 +1,6 @@
 import ArgumentParser
 import ControlAPI
+import HostTools
 import Status
 import TextOutput
 
@@ -40,9 +41,10 @@ struct MoveCommand: AsyncParsableCommand {
     let request = HandoverRequest(
       client: daemon.client, send: { try await daemon.client.move(addresses, to: node) },
       hints: { status in [status.resumeHint(for: node)].compactMap(\.self) })
-    let (confirmation, before) = try await request.run(from: daemon.client.status())
-    let chosen = confirmation.virtualRouters ?? []
-    var moved = before.summary.addresses.filter { chosen.contains($0.virtualRouter) }
+    let success: HandoverRequest.Success = try await request.run(from: daemon.client.status())
+    Terminal.write(printable(success.confirmation.message) + "\n")
+    let chosen = success.confirmation.virtualRouters ?? []
+    var moved = success.before.summary.addresses.filter { chosen.contains($0.virtualRouter) }
     // An address that is already there is tested too, or the repetition of a failed move would succeed.
     for index in moved.indices where moved[index].holders == [node] { moved[index].holders = [] }
     if let failure = try await NewHolderCheck(client: daemon.client, moved: moved, acceptsAnyHolder: false).run() {

@@ -153,11 +153,14 @@ extension NodeStatus {
     return titles.count > maxListed ? "\(titles[0]) and \(titles.count - 1) more" : titles.joined(separator: ", ")
   }
 
-  /// For each virtual router that this node holds: which node is next, and whether it is ready.
-  var successorLines: [String] {
+  /// For each virtual router that this node holds: which node is next, and whether it is ready. A line is left out if
+  /// another node holds the addresses in the status `after` a drain.
+  func successorLines(confirmedBy after: NodeStatus) -> [String] {
     summary.addresses.filter { $0.holders == [node] }.compactMap { address in
       // A drain also tries hosts whose vipd is silent, because they may run keepalived. Only its result shows that.
       if case .nobody = address.successor { return nil }
+      let holders: [String] = after.summary.addresses.first { $0.virtualRouter == address.virtualRouter }?.holders ?? []
+      if let next = address.next, !holders.contains(next) { return nil }
       return printable("\(address.virtualRouter): \(address.successorSentence)")
     }
   }
