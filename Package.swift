@@ -260,7 +260,7 @@ let firstTier: [Target] = [
     "FailoverTests",
     [
       "Failover", "Connections", "Peers", "Status", "Simulator", "ProtocolFixtures", "RouterTypes", "VRRP",
-      "NetworkTypes",
+      "NetworkTypes", "TextOutput",
     ]),
   tests("HookSchedulingTests", ["HookScheduling", "Configuration", "RouterTypes", "VRRP", "NetworkTypes"]),
   tests(

@@ -1,5 +1,6 @@
 import ProtocolFixtures
 import Testing
+import TextOutput
 
 @testable import Failover
 
@@ -29,6 +30,11 @@ struct ConcernPolicyTests {
   func effects(concern: Concern, expected: String) {
     let names: [Concern.Effect: String] = [.none: "-", .delay: "delay", .refusal: "refuse"]
     #expect(Concern.Gate.allCases.compactMap { names[concern.effect(on: $0)] }.joined(separator: " ") == expected)
+  }
+
+  @Test("`wait` reads each concern from the status's JSON", arguments: table.map(\.0))
+  func json(concern: Concern) throws {
+    #expect(try JSON.decode(Concern.self, from: JSON.document(concern).utf8) == concern)
   }
 
   @Test("A node that a command refuses is not ready, and `wait` does not pass it", arguments: table.map(\.0))

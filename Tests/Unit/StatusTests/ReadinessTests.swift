@@ -121,7 +121,7 @@ struct ReadinessTests {
     var facts = Facts()
     facts.reports["swarm2"]?.report.roles[0].routeGaps = [.ipv4: .brief]
     facts.reports["swarm2"]?.report.roles[0].isRepairUnproven = true
-    let text = try JSON.line(facts.view.summary.addresses[0]).replacing("unprovenRepair", with: "later")
+    let text = try JSON.document(facts.view.summary.addresses[0]).replacing("unproven_repair", with: "later")
     #expect(try JSON.decode(AddressSummary.self, from: text.utf8).readiness["swarm2"] == [.lostRoute(gap: .brief)])
   }
 

@@ -32,6 +32,26 @@ public enum Concern: Sendable, Hashable, Codable {
   /// The node's good results may be older than the command.
   case oldEvidence
 
+  /// The names in the status's JSON.
+  private enum CodingKeys: String, CodingKey {
+    case unfit, mute, probation
+    case failedRun = "failed_run"
+    case lostRoute = "lost_route"
+    case noIPContact = "no_ip_contact"
+    case silentNetwork = "silent_network"
+    case closedPort = "closed_port"
+    case missesAdvertisements = "misses_advertisements"
+    case missingAddress = "missing_address"
+    case unprovenRepair = "unproven_repair"
+    case unsurveyedPort = "unsurveyed_port"
+    case oldEvidence = "old_evidence"
+  }
+
+  private enum MissingAddressCodingKeys: String, CodingKey {
+    case address
+    case isSettled = "settled"
+  }
+
   /// Who asks.
   public enum Gate: Sendable, CaseIterable {
     /// The status, about the successor: is it "ready"?
