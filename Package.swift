@@ -271,7 +271,8 @@ let firstTier: [Target] = [
   tests(
     "StatusTests",
     [
-      "ControlAPI", "Failover", "Status", "Peers", "Simulator", "NetworkTypes", "ProblemTypes", "RouterTypes", "VRRP",
+      "Configuration", "ControlAPI", "Failover", "Status", "Peers", "Simulator", "NetworkTypes", "ProblemTypes",
+      "RouterTypes", "VRRP",
       "TextOutput",
     ]),
   tests(

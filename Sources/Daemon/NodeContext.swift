@@ -1,14 +1,18 @@
 import Configuration
 import ControlAPI
+import Failover
 import HostTools
 import Logging
 import NetworkTypes
 import RouterTypes
+import Status
 
 /// What the supervisors and the commands share. All of it belongs to the VRRP thread.
 final class NodeContext {
   /// This node's name in the cluster file.
   let name: NodeName
+  /// Whether the command line names the node. Otherwise vipd has found it by this host's addresses.
+  private let isNodeFixed: Bool
   let startedAt = Instant.now()
   let driver: NodeDriver
   let reporter: Reporter
@@ -16,9 +20,9 @@ final class NodeContext {
 
   /// The cluster file that is in effect.
   private(set) var cluster: ClusterConfiguration
-  /// The addresses of ``cluster`` that this node leaves out. See ``RefusedAddresses``.
-  var withheldAddresses: Set<IPAddress>
-  private var digest: String
+  /// The file from which ``cluster`` comes.
+  private(set) var file: LoadedConfiguration
+  private(set) var ledger: FileLedger
   /// When ``cluster`` was last replaced.
   private(set) var configuredAt = Instant.now()
   /// Whether vipd has begun to end. It then takes no more commands, files, or results of checks.
@@ -29,13 +33,15 @@ final class NodeContext {
   private let connect: HelperLink.Connect
 
   init(
-    name: NodeName, file: LoadedConfiguration, driver: NodeDriver, reporter: Reporter, store: StateStore,
+    name: NodeName, isNodeFixed: Bool, file: LoadedConfiguration, ledger: FileLedger, driver: NodeDriver,
+    reporter: Reporter, store: StateStore,
     connect: @escaping HelperLink.Connect
   ) {
     self.name = name
     cluster = file.cluster
-    withheldAddresses = RefusedAddresses.withheld(from: file.cluster, given: store.state)
-    digest = file.digest
+    self.isNodeFixed = isNodeFixed
+    self.file = file
+    self.ledger = ledger
     self.driver = driver
     self.reporter = reporter
     self.store = store
@@ -46,9 +52,38 @@ final class NodeContext {
   /// The virtual routers of ``cluster`` in which this node participates.
   var ownRouters: [VirtualRouterConfiguration] { cluster.virtualRouters(for: name, without: withheldAddresses) }
 
+  /// The addresses of ``cluster`` that this node leaves out.
+  var withheldAddresses: Set<IPAddress> { ledger.withheld.all }
+
+  func record(_ event: FileLedger.Event) {
+    let old: FileLedger = ledger
+    ledger.handle(event, at: .now())
+    saveFiles()
+    let isNews: Bool = ledger.problems != old.problems || ledger.restartObstacle != old.restartObstacle
+    if isNews || ledger.rejection != old.rejection { reporter.statusChanged() }
+  }
+
+  /// Saves what the next vipd must know about the files.
+  func saveFiles() {
+    let inUse: Set<IPAddress> = ledger.addressesInUse
+    store.update { state in
+      state.refusedAddresses = inUse.isEmpty ? nil : inUse
+      state.fileDigest = file.digest
+    }
+  }
+
+  /// What the next vipd would make of `next` on this host.
+  func edit(to next: ClusterConfiguration) -> FileLedger.Edit {
+    let hostAddresses: Set<IPAddress> = Set(driver.node.host.interfaces.flatMap(\.addresses).map(\.ip))
+    let node: NodeName? = isNodeFixed ? next.node(named: name)?.name : (try? next.node(holding: hostAddresses))?.name
+    let routers: [VirtualRouterConfiguration] = next.virtualRouters(for: node ?? name, without: ledger.addressesInUse)
+    return FileLedger.Edit(
+      next, node: node, rejection: routers == ownRouters ? nil : driver.checks.rejection(of: routers))
+  }
+
   func use(_ file: LoadedConfiguration) {
-    digest = file.digest
-    for helper in helpers.values { helper.keepFile(digest) }
+    self.file = file
+    for helper in helpers.values { helper.keepFile(file.digest) }
     use(file.cluster)
   }
 
@@ -74,7 +109,7 @@ final class NodeContext {
   func helper(_ kind: HelperKind) -> HelperLink {
     if let helper = helpers[kind] { return helper }
     let helper = HelperLink(kind, logger: reporter.logger, connect: connect)
-    helper.keepFile(digest)
+    helper.keepFile(file.digest)
     helpers[kind] = helper
     return helper
   }

@@ -75,9 +75,9 @@ actor RunningNode {
   init(_ setup: Setup, loop: EpollLoop, host: any HostNetwork) throws {
     let store = StateStore(setup.storage, logger: setup.logger)
     let cluster = setup.configuration.cluster
-    let withheld: Set<IPAddress> = RefusedAddresses.withheld(from: cluster, given: store.state)
+    let ledger = FileLedger(path: setup.source.path, inEffect: cluster, saved: store.state.refusedAddresses ?? [])
     let node = Node(
-      name: setup.node.rawValue, configurations: cluster.virtualRouters(for: setup.node, without: withheld),
+      name: setup.node.rawValue, configurations: cluster.virtualRouters(for: setup.node, without: ledger.withheld.all),
       keys: setup.configuration.key.keys, persistedState: store.state.members ?? PersistedState(),
       seed: .random(in: 0 ... .max))
 
@@ -94,14 +94,15 @@ actor RunningNode {
     self.events = events
     watchdog = setup.watchdog
     context = NodeContext(
-      name: setup.node, file: setup.configuration, driver: driver, reporter: reporter, store: store,
+      name: setup.node, isNodeFixed: setup.isNodeFixed, file: setup.configuration, ledger: ledger, driver: driver,
+      reporter: reporter, store: store,
       connect: setup.connect)
     trackers = TrackerSupervisor(context, verifications: Verifications(reportingTo: verifications))
     hooks = HookSupervisor(context, controlSocket: setup.controlSocket)
     alerts = Alerts(context, monitor: monitor)
     drains = DrainStore(context: context)
     reloader = Reloader(
-      context, source: setup.source, loaded: setup.configuration, trackers: trackers, hooks: hooks,
+      context, source: setup.source, trackers: trackers, hooks: hooks,
       alerts: alerts, allowsRoot: setup.allowsRoot)
     monitorDriver = MonitorDriver(
       monitor, context, history: setup.history, trackers: trackers, alerts: alerts)
@@ -120,7 +121,7 @@ actor RunningNode {
   func start() throws {
     let delegate = NodeDriver.Delegate(
       perform: { directive, now in self.perform(directive, at: now) },
-      takeEvents: { self.hooks.takeEvents() },
+      takeEvents: { self.takeEvents() },
       nextDeadline: { earliest(self.watchdog?.nextFeed, self.hooks.deadline, self.monitorDriver.deadline) },
       timerFired: { now in self.timerFired(at: now) },
       stallEnded: { length in self.alerts.recordStall(of: length) },
@@ -131,7 +132,10 @@ actor RunningNode {
     watchdog?.feedIfDue(at: .now())
     driver.batch {
       drains.restore(at: .now())
-      reloader.refusedAddresses.remember([])
+      if let last = context.store.state.fileDigest, last != context.file.digest {
+        reporter.recordFile(["vipd has started with a changed file, which was not tried"], on: setup.node.rawValue)
+      }
+      context.saveFiles()
       trackers.applyConfiguration()
       driver.submit(.start(interfaces))
       hooks.start()
@@ -177,11 +181,9 @@ actor RunningNode {
       stop(because: "a restart with an invalid cluster file")
       return
     }
-    let hostAddresses = Set(driver.node.host.interfaces.flatMap(\.addresses).map(\.ip))
-    let nextNode = setup.isNodeFixed ? nil : try? next.node(holding: hostAddresses)
-    let nextName = nextNode?.name ?? context.name
-    let plan = RestartPlan(from: context, to: next, as: nextName)
-    if let obstacle = obstacle(to: plan, with: next, as: nextName) {
+    let edit: FileLedger.Edit = context.edit(to: next)
+    let plan = RestartPlan(from: context, to: next, as: edit.node ?? context.name)
+    if let obstacle = obstacle(to: plan, with: edit) {
       stop(because: obstacle)
       return
     }
@@ -199,17 +201,14 @@ actor RunningNode {
     driver.end()
   }
 
-  /// Why no address can stay with the `next` file, as words that follow "stopping: " in the log; nil if some can.
-  private func obstacle(to plan: RestartPlan, with next: ClusterConfiguration, as name: NodeName) -> String? {
+  /// Why no address can stay with the edited file, as words that follow "stopping: " in the log; nil if some can.
+  private func obstacle(to plan: RestartPlan, with edit: FileLedger.Edit) -> String? {
     if plan.kept.isEmpty, !plan.dropped.isEmpty {
       return "a restart with a cluster file that continues none of this node's virtual routers"
     }
-    let routers = next.virtualRouters(for: name, without: context.store.state.refusedAddresses ?? [])
-    if routers != context.ownRouters, let reason = driver.checks.rejection(of: routers) {
-      return "a restart with a cluster file that a reload would reject: \(reason)"
-    }
+    if let reason = edit.rejection { return "a restart with a cluster file that a reload would reject: \(reason)" }
     // The helpers look for the next vipd at the present socket. They would run the stop hooks on a holder.
-    let hasOtherSocket = next.control.socket != setup.configuration.cluster.control.socket
+    let hasOtherSocket = edit.file.control.socket != setup.configuration.cluster.control.socket
     return hasOtherSocket && !hooks.jobs.isEmpty ? "a restart with another control socket" : nil
   }
 
@@ -254,7 +253,7 @@ actor RunningNode {
     return try await reloader.reload(request, asking: inquiry)
   }
 
-  func checkForEdits() async { await reloader.examineDisk() }
+  func checkForEdits() async { await reloader.disk.examine() }
 
   private func requestExamination() {
     reloader.disk.request()
@@ -268,6 +267,16 @@ actor RunningNode {
 
   private func probeWithheldAddresses() async { await reloader.probeWithheldAddresses() }
 
+  private func probeIfDue(at now: Instant) {
+    guard !reloader.isReloading, reloader.prober.takeDueProbe(at: now) else { return }
+    Task(executorPreference: loop) { await self.probeWithheldAddresses() }
+  }
+
+  private func withholdRetiredAddresses() {
+    reloader.withholdSuspects()
+    probeIfDue(at: .now())
+  }
+
   private func startPendingReload() {
     guard isReloadPending else { return }
     isReloadPending = false
@@ -275,6 +284,13 @@ actor RunningNode {
   }
 
   // MARK: What the driver delegates
+
+  private func takeEvents() -> [NodeEvent] {
+    if reloader.prober.findsSuspects(at: .now()) {
+      Task(executorPreference: loop) { await self.withholdRetiredAddresses() }
+    }
+    return hooks.takeEvents()
+  }
 
   private func perform(_ directive: DaemonDirective, at now: Instant) {
     switch directive {
@@ -332,9 +348,7 @@ actor RunningNode {
     let hasConnectionProblems = setup.connections?.status.problems.isEmpty == false
     reporter.detectSilentChanges(of: driver.node, hasConnectionProblems: hasConnectionProblems, at: now)
     examineFilesIfDue(at: now)
-    if !reloader.isReloading, reloader.refusedAddresses.takeDueProbe(at: now) {
-      Task(executorPreference: loop) { await self.probeWithheldAddresses() }
-    }
+    probeIfDue(at: now)
     // A member that has never answered becomes a problem after a while.
     if now - context.configuredAt < PeerTiming.gracePeriod * 2 { reporter.statusChanged() }
   }
@@ -368,7 +382,7 @@ extension RunningNode: ControlSource {
     case .reload(let request): return try await reload(request)
     case .drain(let request):
       let handler = DrainHandler(
-        context: context, drains: drains, connections: setup.connections, inquiry: inquiry, reloader: reloader)
+        context: context, drains: drains, connections: setup.connections, inquiry: inquiry, disk: reloader.disk)
       return try await handler.drain(request)
     case .resume(let scope):
       let handler = ResumeHandler(context: context, drains: drains, monitor: monitor, readiness: await view().readiness)

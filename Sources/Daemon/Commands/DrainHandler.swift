@@ -18,7 +18,7 @@ struct DrainHandler {
   /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
   let connections: ConnectionWorker?
   let inquiry: HandoverInquiry
-  let reloader: Reloader
+  let disk: DiskWatch
 
   private var driver: NodeDriver { context.driver }
 
@@ -58,9 +58,10 @@ struct DrainHandler {
     }
     try context.requireRunning()
     guard !request.isForced else { return }
-    await reloader.examineDisk()
+    disk.request()
+    await disk.examine()
     var verdict: HandoverVerdict = try await inquiry.verdict(on: .drain, awaiting: .evidence)
-    if let obstacle = reloader.disk.restartObstacle { verdict.add(restartObstacle: obstacle) }
+    if let obstacle = context.ledger.restartObstacle { verdict.add(restartObstacle: obstacle) }
     guard verdict.isAdmitted else { throw ControlFailure(verdict, prefix: refusalPrefix) }
   }
 

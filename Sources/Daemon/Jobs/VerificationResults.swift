@@ -52,6 +52,10 @@ final class VerificationResults: Sendable {
     if survey != previous { events.wakeListeners() }
   }
 
+  func omit(_ addresses: [IPAddress], for name: String) {
+    state.withLock { $0.byRouter[name]?.omit(addresses) }
+  }
+
   func recordLiveNodes(_ nodes: [String]) {
     state.withLock { state in
       for name in state.byRouter.keys { state.byRouter[name]?.recordLiveNodes(nodes) }
@@ -67,7 +71,8 @@ final class VerificationResults: Sendable {
     if survey != nil { events.wakeListeners() }
   }
 
-  func record(_ result: Job.Result, target: String, for name: String) {
+  /// - Parameter omitted: the addresses of the target that the job leaves out.
+  func record(_ result: Job.Result, target: String, omitted: [IPAddress], for name: String) {
     var result = result
     var hasLostHelper: Bool = false
     if case .failed(let cause, _) = result {
@@ -75,8 +80,9 @@ final class VerificationResults: Sendable {
       result = .attempt(.impossible(cause), outageSurvey: nil, failedAddresses: nil, begin: nil)
     }
     guard case .attempt(let attempt, let survey, let failedAddresses, let begin) = result else { return }
-    let change = state.withLock { state in
-      if attempt == .answered { state.reachedTargets.insert(target) }
+    let change = state.withLock { state -> AttemptLog.Change? in
+      guard state.byRouter[name]?.omitted == omitted else { return nil }
+      if attempt == .answered, omitted.isEmpty { state.reachedTargets.insert(target) }
       let change: AttemptLog.Change? = state.byRouter[name]?.attempts.record(
         attempt, outageSurvey: survey, failedAddresses: failedAddresses, at: .now(), wallClock: .wallClock)
       let isTolerated: Bool = attempt.isFailure && state.byRouter[name]?.reachability(at: .now()).isFailure == false

@@ -37,10 +37,11 @@ final class Verifications {
       let isNew: Bool = running[name] != verification.digest
       let except: [IPAddress] = omissions(verification.addresses)
       guard omitted.updateValue(except, forKey: name) != except || isNew else { continue }
+      results.omit(except, for: name)
       let target = verification.targetDigest
       let job: Job = .verify(digest: verification.digest, except: except.isEmpty ? nil : except)
       helper.start("verify \(name)", job, timeout: AttemptLog.maxAge) { [results] result in
-        results.record(result, target: target, for: name)
+        results.record(result, target: target, omitted: except, for: name)
       }
       if isNew { startPortSurvey(of: name, verification, with: helper) }
     }

@@ -11,8 +11,7 @@ struct HistoryLine: Codable {
 
   private enum CodingKeys: String, CodingKey {
     case version
-    /// A standby change is nested under this key, so that 0.11 skips the line. It would count it against its limit of
-    /// moves.
+    /// A standby change is nested under this key.
     case standby
   }
 
@@ -27,7 +26,12 @@ struct HistoryLine: Codable {
   }
 
   func encode(to encoder: any Encoder) throws {
-    if entry.hasStandby == nil { try entry.encode(to: encoder) }
+    // The flat record would read as a move in a version that does not know files. An event opens in all versions.
+    if let event = entry.fileChange {
+      try event.encode(to: encoder)
+    } else if entry.hasStandby == nil {
+      try entry.encode(to: encoder)
+    }
     var line = encoder.container(keyedBy: CodingKeys.self)
     if entry.hasStandby != nil { try line.encode(entry, forKey: .standby) }
     try line.encode(Self.version, forKey: .version)

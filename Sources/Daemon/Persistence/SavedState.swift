@@ -21,11 +21,13 @@ struct SavedState: Encodable, Sendable, Hashable {
   var hookRoles: SavedHookRoles?
   /// The targets of `verify` that answered. They outlast a boot, or `failover` could not act after all nodes lost power.
   var reachedTargets: Set<String>?
-  /// The new virtual addresses for which a reload was refused, because another host has them.
+  /// The virtual addresses that another host was found to have.
   var refusedAddresses: Set<IPAddress>?
+  /// The digest of the cluster file in effect. It shows the next vipd whether it starts with another one.
+  var fileDigest: String?
 
   private enum CodingKeys: String, CodingKey {
-    case version, boot, drain, members, meshServices, hookRoles, reachedTargets, refusedAddresses
+    case version, boot, drain, members, meshServices, hookRoles, reachedTargets, refusedAddresses, fileDigest
   }
 }
 
@@ -57,6 +59,7 @@ extension SavedState {
       state.hookRoles = read(.hookRoles, in: file, "which scripts have run")
       state.reachedTargets = read(.reachedTargets, in: file, "which addresses `verify` has reached")
       state.refusedAddresses = read(.refusedAddresses, in: file, "which addresses a reload has refused")
+      state.fileDigest = read(.fileDigest, in: file, "which cluster file was in effect")
       guard file.contains(.members) else { return }
       guard let members = try? file.nestedContainer(keyedBy: PersistedState.CodingKeys.self, forKey: .members) else {
         losses.append("all that this node knew about the members")

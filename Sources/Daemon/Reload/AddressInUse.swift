@@ -19,8 +19,7 @@ struct AddressInUse {
 
   init(new file: ClusterConfiguration, _ context: NodeContext) {
     self.context = context
-    let inFile: Set<IPAddress> = Set(context.cluster.virtualRouters.flatMap(\.addresses).map(\.ip))
-    let known: Set<IPAddress> = inFile.subtracting(context.withheldAddresses)
+    let known: Set<IPAddress> = context.cluster.virtualAddresses.subtracting(context.withheldAddresses)
     let routers: [VirtualRouterConfiguration] = file.virtualRouters(for: context.name)
     let node: Node = context.driver.node
     searches = AddressSearch.all(for: routers, except: known, on: context.driver.interfaces)
@@ -49,10 +48,7 @@ struct AddressInUse {
     if let standby = conflict.standby {
       return Finding(address: address, refusal: refusal(of: address, in: conflict.virtualRouter, onStandby: standby))
     }
-    return Finding(
-      address: address,
-      refusal: "\(conflict.virtualRouter): another host (\(conflict.host) on \(conflict.interface)) already has "
-        + "\(address) (correct the address, or remove it from that host)", isOnUnknownHost: true)
+    return Finding(address: address, refusal: conflict.sentence, isOnUnknownHost: true)
   }
 
   private static func refusal(of address: IPAddress, in router: String, onStandby node: String) -> String {

@@ -10,6 +10,8 @@ public struct ClusterSource: Sendable {
   /// The cluster file's path.
   private(set) var path: String
   let keyFile: KeyFile
+  /// Whether a copy of a private file will do, although vipd cannot see whether that file has changed since.
+  var acceptsRecentCopy: Bool = false
   private let privateFile: PrivateClusterFile = PrivateClusterFile()
   /// Whether vipd was started as root. The next vipd can then open files that this one no longer can.
   private let startsAsRoot = geteuid() == 0
@@ -27,10 +29,12 @@ public struct ClusterSource: Sendable {
     do throws(UnreadableFile) {
       return try ClusterFile.bytes(ofFileAt: path)
     } catch {
-      if error.code == EACCES, PrivateClusterFile.isOffered(for: path), let sent = privateFile.contents() {
-        return sent
+      guard error.code == EACCES, PrivateClusterFile.isOffered(for: path) else { throw LoadFailure(clusterFile: error) }
+      switch privateFile.transfer(acceptingRecentCopy: acceptsRecentCopy) {
+      case .sent(let contents): return contents
+      case .refused: throw LoadFailure(clusterFile: error)
+      case .failed: throw LoadFailure("\(path): vipd-file.socket has not sent it in time", code: ETIMEDOUT)
       }
-      throw LoadFailure(clusterFile: error)
     }
   }
 
@@ -86,6 +90,8 @@ public struct ClusterSource: Sendable {
     case invalid
     /// Files must be restored. That comes before any edit, because a reload would fail.
     case unreadable([Problem])
+    /// A passing fault of the host has kept vipd from reading them.
+    case unknown
   }
 
   /// A cluster file that only root may read counts as unchanged if vipd starts as root: it warns of that at its start.
@@ -121,7 +127,9 @@ public struct ClusterSource: Sendable {
   }
 
   private func state(after failure: LoadFailure) -> DiskState {
-    mayPassAtStart(failure) ? .unchanged : .unreadable([Problem(.unreadableFile, "a restart would fail: \(failure)")])
+    guard failure.isMistake else { return .unknown }
+    return mayPassAtStart(failure)
+      ? .unchanged : .unreadable([Problem(.unreadableFile, "a restart would fail: \(failure)")])
   }
 
   /// Root may be able to read a secret that this vipd cannot.

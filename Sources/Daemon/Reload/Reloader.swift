@@ -18,12 +18,8 @@ final class Reloader {
     "if that effect is what you intend, `vipctl reload --force` applies it anyway"
 
   private(set) var isReloading = false
-  /// What is in effect.
-  private var accepted: LoadedConfiguration
-  /// Why the last reload has failed; nil if it has succeeded.
-  private(set) var lastRejection: String?
   let disk: DiskWatch
-  let refusedAddresses: RefusedAddresses
+  let prober: AddressProber
 
   /// The settings with which the control server has started.
   private let runningControl: ClusterConfiguration.Control
@@ -36,7 +32,7 @@ final class Reloader {
   private let alerts: Alerts
 
   init(
-    _ context: NodeContext, source: ClusterSource, loaded: LoadedConfiguration, trackers: TrackerSupervisor,
+    _ context: NodeContext, source: ClusterSource, trackers: TrackerSupervisor,
     hooks: HookSupervisor, alerts: Alerts, allowsRoot: Bool
   ) {
     self.context = context
@@ -45,19 +41,14 @@ final class Reloader {
     self.hooks = hooks
     self.alerts = alerts
     self.allowsRoot = allowsRoot
-    accepted = loaded
-    disk = DiskWatch(context, source: source, accepted: loaded)
-    refusedAddresses = RefusedAddresses(context)
-    runningControl = loaded.cluster.control
+    disk = DiskWatch(context, source: source)
+    prober = AddressProber(context)
+    runningControl = context.cluster.control
   }
 
   private var driver: NodeDriver { context.driver }
-
-  /// The hash of the file that is in effect.
-  var digest: String { accepted.digest }
-  var publicDigest: PublicDigest { accepted.publicDigest }
-  /// What is wrong with the cluster key, as of the last reload.
-  var keyProblem: Problem? { accepted.key.problem }
+  /// What is in effect.
+  private var accepted: LoadedConfiguration { context.file }
 
   /// The problem that the file has changes that a reload cannot apply; nil if it has none.
   var pendingRestart: Problem? { pendingRestart(for: context.cluster) }
@@ -98,9 +89,9 @@ final class Reloader {
         let causes = plan.refusals.joined(separator: "; ")
         throw ControlFailure("\(source.path) is not applied: \(causes); \(cure)", plan: plan)
       }
-      lastRejection = nil
       let message = (plan.changes + plan.checks.map(\.text)).joined(separator: "; ")
       let withheld: [AddressInUse.Finding] = request.isRollback ? findings.filter(\.isOnUnknownHost) : []
+      if plan.verdict != .unchanged { context.reporter.recordFile(historyLines(of: plan, for: loaded), on: plan.node) }
       apply(loaded, withholding: Set(withheld.map(\.address)))
       if !findings.isEmpty { driver.submit(.cede(Set(findings.map(\.address)))) }
       context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
@@ -112,27 +103,35 @@ final class Reloader {
     }
   }
 
-  /// Compares the files on disk with those in effect. A rejection ends when its edit is undone.
-  nonisolated(nonsending) func examineDisk() async {
-    let rejection: String? = lastRejection
-    await disk.examine()
-    guard disk.isUnchanged, context.withheldAddresses.isEmpty, rejection != nil, rejection == lastRejection else {
-      return
-    }
-    lastRejection = nil
-    context.reporter.statusChanged()
+  /// The plan without the results of checks, which may quote a program's output.
+  private func historyLines(of plan: ReloadPlan, for loaded: LoadedConfiguration) -> [String] {
+    let force: [String] = plan.refusals.isEmpty ? [] : ["forced"]
+    return force + plan.changes + loaded.cluster.settingChanges(since: accepted.cluster) + plan.moves
   }
 
-  /// Takes the withheld addresses that no other host has any more.
+  /// Leaves out the addresses that the holder's file lacks, until their first probe.
+  func withholdSuspects() {
+    guard !context.isStopping, !context.isRestarting else { return }
+    let old: Set<IPAddress> = context.withheldAddresses
+    prober.withholdSuspects()
+    if context.withheldAddresses != old { reconfigure() }
+  }
+
+  /// Takes the withheld addresses that no other host has.
   nonisolated(nonsending) func probeWithheldAddresses() async {
-    let free: Set<IPAddress> = await refusedAddresses.probe()
-    guard !free.isEmpty, !isReloading, !context.isStopping, !context.isRestarting else { return }
-    let names: [String] = free.sorted().map(\.description)
-    context.reporter.announce(.configuration, "no other host has \(names.inWords) any more")
-    let stillRefused: Set<IPAddress> = context.store.state.refusedAddresses?.subtracting(free) ?? []
-    context.withheldAddresses.subtract(free)
-    refusedAddresses.remember(stillRefused)
-    reconfigure()
+    guard let probe = await prober.probe(), !isReloading, !context.isStopping, !context.isRestarting else { return }
+    let old: WithheldAddresses = context.ledger.withheld
+    context.record(.probed(probe))
+    let new: WithheldAddresses = context.ledger.withheld
+    func announce(_ addresses: Set<IPAddress>, _ sentence: (String) -> String) {
+      guard !addresses.isEmpty else { return }
+      context.reporter.announce(.configuration, sentence(addresses.sorted().map(\.description).inWords))
+    }
+    announce(new.confirmed.subtracting(old.confirmed)) {
+      "leaving out \($0): another host has it, and the holder does not"
+    }
+    announce(old.confirmed.subtracting(new.confirmed)) { "no other host has \($0) any more" }
+    if new.all != old.all { reconfigure() }
   }
 
   /// Throws if the cluster file or a key on disk is unreadable, or differs from the one in effect. A package upgrade
@@ -150,7 +149,7 @@ final class Reloader {
     let (plan, findings) = try await trial(of: loaded, request, asking: inquiry)
     if onDisk == .edited(loaded.cluster) { remember(plan, findings, ofFileOnDisk: loaded.cluster) }
     guard plan.verdict == .unchanged else {
-      let isSameFile: Bool = loaded.digest == digest
+      let isSameFile: Bool = loaded.digest == accepted.digest
       let subject: String = isSameFile && context.withheldAddresses.isEmpty ? "a key or a password" : source.path
       let outlook = plan.verdict == .refused ? "a reload would refuse it" : "`vipctl reload` would apply it"
       throw ControlFailure("\(subject) was changed, and has not been reloaded (\(outlook))", plan: plan)
@@ -161,8 +160,7 @@ final class Reloader {
   /// Keeps the result of a trial for `drain`, `wait`, and the next vipd, which would use that file.
   private func remember(_ plan: ReloadPlan, _ findings: [AddressInUse.Finding], ofFileOnDisk file: ClusterConfiguration)
   {
-    disk.recordTrial(of: file, isRefused: !plan.refusals.isEmpty)
-    refusedAddresses.remember(Set(findings.map(\.address)))
+    context.record(.tried(file, isRefused: !plan.refusals.isEmpty, inUse: Set(findings.map(\.address))))
   }
 
   /// Runs the file's new checks, and works out what it would do. ``apply(_:withholding:)`` or ``endTrial()`` must follow.
@@ -178,6 +176,7 @@ final class Reloader {
     try validateAndWidenFilter(file)
     let findings: [AddressInUse.Finding] = await findAddressesInUse(in: file)
     await trackers.checkCandidates(of: file)
+    let isOnPeer: Bool = await inquiry.view().hasPeer(withFile: loaded.digest)
     let departure: String? = try await refusalOfDeparture(under: file, request, asking: inquiry)
     guard !Task.isCancelled else { throw ControlFailure("the reload was interrupted, and has changed nothing") }
     try context.requireRunning()
@@ -188,10 +187,15 @@ final class Reloader {
     let forecast = MoveForecast(of: driver.node, trackers: trackers.candidateResults, at: .now())
     var plan = ReloadPlan(node: context.name.rawValue)
     plan.changes = loaded.changes(since: accepted, on: context.name)
+    let held: Set<IPAddress> = driver.checks.addressesInService
+    plan.changes += [file.lossOfAddresses(since: accepted.cluster, held: held)].compactMap(\.self)
     plan.changes += [absence(in: file)?.sentence, pendingRestart(for: file)?.text].compactMap(\.self)
     if request.isDryRun { plan.settings = file.settingChanges(since: accepted.cluster) }
     plan.checks = checks.map(\.result)
     plan.refusals = findings.map(\.refusal) + checks.filter(\.makesThingsWorse).map(\.result.text)
+    // A node that was skipped must be able to catch up.
+    if !isOnPeer { plan.refusals += file.replacementsOfAddresses(since: accepted.cluster, held: held) }
+    plan.refusals += file.addressesOutside(driver.node.host.interfaces, of: context.name, since: accepted.cluster)
     plan.refusals += [loaded.lossOfKey(since: accepted), departure].compactMap(\.self)
     plan.needsRestart = pendingRestart(for: file) != nil
     plan.warnings = loaded.labeledWarnings
@@ -286,8 +290,8 @@ final class Reloader {
 
   private func reject(because reason: String) {
     endTrial()
-    lastRejection = reason
-    disk.recordRejection()
+    context.record(.rejected(reason))
+    disk.request()
     let message = "\(source.path): rejected, keeping the current configuration:"
     context.reporter.logger.error("\(message)\n\(reason)")
     context.reporter.publish(.configuration, "\(message) \(ProgramOutput.quoted(reason))")
@@ -295,19 +299,20 @@ final class Reloader {
 
   private func apply(_ loaded: LoadedConfiguration, withholding addresses: Set<IPAddress>) {
     context.use(loaded)
-    accepted = loaded
-    disk.recordReload(of: loaded)
-    context.withheldAddresses = addresses
-    refusedAddresses.remember([])
-    reconfigure()
+    context.record(.applied(loaded.cluster, withholding: addresses))
+    prober.recordReload()
+    driver.batch {
+      if accepted.key.keys != driver.node.members.keys { driver.submit(.keys(accepted.key.keys)) }
+      trackers.promoteCandidates()
+      reconfigure()
+    }
     alerts.applyConfiguration()
     for warning in loaded.warnings { context.reporter.logger.warning("\(warning)") }
   }
 
   private func reconfigure() {
     driver.batch {
-      if accepted.key.keys != driver.node.members.keys { driver.submit(.keys(accepted.key.keys)) }
-      trackers.promoteCandidates()
+      trackers.applyVerifications()
       driver.submit(.reconfigure(context.ownRouters, trackers: trackers.results))
       hooks.applyConfiguration(because: "the cluster file has changed")
     }

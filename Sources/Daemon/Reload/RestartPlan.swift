@@ -19,7 +19,7 @@ struct RestartPlan {
     let present: ClusterConfiguration = context.cluster
     let node: NodeName = context.name
     let oldRouters = context.ownRouters
-    let newRouters = next.virtualRouters(for: nextNode, without: context.store.state.refusedAddresses ?? [])
+    let newRouters = next.virtualRouters(for: nextNode, without: context.ledger.addressesInUse)
     for new in newRouters {
       guard let index = new.predecessor(in: oldRouters, new: newRouters) else { continue }
       var router = oldRouters[index]

@@ -10,6 +10,9 @@ import VRRP
 
 /// Tells people what happens on this node: in the log, in the events of `vipctl watch`, and in the history.
 final class Reporter {
+  /// In characters. A file with hundreds of virtual routers must not fill the history.
+  private static let maxPlanLength: Int = 2000
+
   let logger: Logger
   let events: EventBroadcaster
   private let history: History
@@ -80,6 +83,15 @@ final class Reporter {
   func record(_ move: Move) {
     if move.from == move.to { logger.notice("\(move.virtualRouter): \(move.cause)") }
     history.add(HistoryEntry(move, at: .wallClock))
+    statusChanged()
+  }
+
+  /// Records that a cluster file has taken effect. The lines must have no secret, because the TCP port shows them.
+  func recordFile(_ lines: [String], on node: String) {
+    var event = ControlEvent(
+      kind: .configuration, message: String(lines.joined(separator: "; ").prefix(Self.maxPlanLength)))
+    event.node = node
+    history.add(HistoryEntry(event))
     statusChanged()
   }
 

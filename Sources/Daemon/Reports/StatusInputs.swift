@@ -63,19 +63,16 @@ struct StatusInputs: Sendable {
     self.monitor = monitor
 
     // The errors quote the file, which may have a secret. So the TCP port hides them like a program's output.
-    let errors = reloader.lastRejection?.split(separator: "\n").map { ProgramOutput.quoted(String($0)) }
+    let errors = context.ledger.rejection?.split(separator: "\n").map { ProgramOutput.quoted(String($0)) }
     file = ConfigurationStatus(
-      setup.source.path, digest: reloader.digest, loaded: now - context.configuredAt,
+      setup.source.path, digest: context.file.digest, loaded: now - context.configuredAt,
       rejected: errors?.joined(separator: "\n"))
-    file.restartObstacle = reloader.disk.restartObstacle
+    file.restartObstacle = context.ledger.restartObstacle
     filesExaminedAt = reloader.disk.examinedAt
     isReloading = reloader.isReloading
-    publicDigest = reloader.publicDigest
+    publicDigest = context.file.publicDigest
     absence = reloader.absence
-    let diskProblems: [Problem] = reloader.disk.problems(wasReloadRejected: reloader.lastRejection != nil)
-    fileProblems =
-      diskProblems + reloader.refusedAddresses.problems
-      + [reloader.keyProblem, reloader.pendingRestart].compactMap(\.self)
+    fileProblems = context.ledger.problems + [context.file.key.problem, reloader.pendingRestart].compactMap(\.self)
   }
 
   var snapshot: StatusSnapshot {

@@ -102,6 +102,39 @@ struct BootedHostsTests {
     #expect(try host.must("stat", "--format", "%U:%G %a", "/etc/vipd/vipd.yaml") == "root:root 600\n")
   }
 
+  @Test(
+    "vipd starts although one transfer of a private file hangs, and a link to that file starts no regular transfers")
+  func slowTransfer() async throws {
+    try await withInstalledHosts(count: 1) { _, hosts, _ in
+      let host = hosts[0]
+      let step = "echo >>/run/transfers; [ -e /run/slowed ] || { touch /run/slowed; sleep 12; }"
+      try host.must("mkdir", "-p", "/etc/systemd/system/vipd-file@.service.d")
+      try host.write(
+        "[Service]\nExecStartPre=+/bin/sh -c '\(step)'\n", to: "/etc/systemd/system/vipd-file@.service.d/slow.conf")
+      let hiding =
+        "mkdir -m 700 /etc/closed && mv /etc/vipd/vipd.yaml /etc/closed && ln -s ../closed/vipd.yaml /etc/vipd"
+      try host.must(
+        "sh", "-c", "systemctl stop vipd && \(hiding) && systemctl daemon-reload && systemctl start --no-block vipd")
+      try await eventually(within: .seconds(90), "vipd runs") {
+        try host.run("vipctl", "status").output.contains("ADDRESS")
+      }
+      #expect(try host.journal().contains("has not sent it in time"))
+
+      func examination() throws -> String {
+        try host.must("sh", "-c", "vipctl status --json | grep files_examined_at")
+      }
+      var transfers: [String] = []
+      for _ in 0..<2 {
+        let last = try examination()
+        try await eventually(within: .seconds(30), "vipd has examined its files") { try examination() != last }
+        transfers.append(try host.must("cat", "/run/transfers"))
+      }
+      #expect(transfers[0] == transfers[1])
+      try host.must("sh", "-c", "echo 'nonsense: [' >>/etc/closed/vipd.yaml")
+      #expect(try host.run("vipctl", "drain").output.contains("is invalid"))
+    }
+  }
+
   @Test("A file that only root can read works. An upgrade does not restart vipd while a helper could not use the file")
   func fileOwner() async throws {
     try await withInstalledHosts(count: 1) { _, hosts, _ in

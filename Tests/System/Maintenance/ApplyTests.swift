@@ -58,7 +58,7 @@ struct ApplyTests {
       #expect(try node.shell("cat \(Self.path)") == text, "\(node.name)", sourceLocation: place)
       #expect(try cluster.vipctl("reload", "--dry-run", on: node.name).status.isSuccess, sourceLocation: place)
       #expect(
-        try !node.shell("ls /run /run/rehearsal").contains(/staged|previous|replaced|apply/), sourceLocation: place)
+        try !node.shell("ls /run /run/rehearsal").contains(/staged|replaced|apply/), sourceLocation: place)
     }
   }
 
@@ -73,7 +73,17 @@ struct ApplyTests {
 
       // This alias leads to the holder, so n3 must be found by its address.
       try cluster["n2"].write(Cluster.address, toRun: "remote-shell/n3")
+      let hotfix = Self.old + "# a hotfix\n"
+      try cluster["n3"].perform(
+        "echo '# a hotfix' >>\(Self.path)", "chmod 640 \(Self.path)",
+        "chgrp $(id -gn vipd || echo nogroup) \(Self.path)")
+      try cluster.command("reload", on: "n3")
       let first = try apply("--yes", in: cluster)
+      #expect(first.output.contains("its present file differs from that of n1 and n2, and is kept as"), "\(first)")
+      #expect(
+        try cluster["n3"].shell("stat --format %a \(Self.path).previous; cat \(Self.path).previous") == "640\n" + hotfix
+      )
+      #expect(try cluster["n1"].shell("cat \(Self.path).previous") == Self.old)
       #expect(first.status.isSuccess && first.output.contains("n3: applied\nn2: applied\nn1: applied\n"), "\(first)")
       try expect(Self.new, in: cluster)
       let second = try apply("--yes", in: cluster)
@@ -232,6 +242,24 @@ struct ApplyTests {
       try cluster["n2"].perform("chown daemon /run/key")
       let foreign = try apply("--dry-run", in: cluster)
       #expect(foreign.status == .exited(1) && foreign.output.contains("key belongs to daemon"), "\(foreign)")
+    }
+  }
+
+  @Test("Before the first start, an address that another host has is refused, unless it is forced")
+  func firstAddressInUse() async throws {
+    try await Cluster.with(text: Self.old, daemons: false) { cluster in
+      for node in cluster.testbed.nodes { try await node.startRemoteShell() }
+      try cluster["n2"].write(Self.new, toRun: Self.draft)
+      try cluster["n1"].perform("ip address add 10.0.10.39/24 dev eth0")
+      try cluster.testbed.client.perform("ip address add 10.0.10.40/24 dev eth0")
+      let refusal = try apply("--yes", in: cluster)
+      #expect(refusal.status == .exited(1) && refusal.output.contains("already has 10.0.10.40"), "\(refusal)")
+      #expect(!refusal.output.contains("already has 10.0.10.39"), "a peer may run keepalived")
+      #expect(try apply("--dry-run", "--force", in: cluster).status.isSuccess)
+
+      let arguments = ["init", "10.0.10.40/24", "--nodes", "10.0.10.31,10.0.10.32", "--directory", "/run/first"]
+      let first = try cluster["n2"].run(Programs.beside("vipctl"), arguments)
+      #expect(first.status.isSuccess && first.output.contains(/warning: .* already has 10.0.10.40/), "\(first)")
     }
   }
 

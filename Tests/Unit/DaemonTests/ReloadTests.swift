@@ -69,7 +69,9 @@ import VRRP
     #expect(await harness.runningNode.reloadResult() == .success("ingress changed; added 10.0.0.10/24"))
     try await eventually("installed on its thread") { harness.host.calls.contains(.installed(["10.0.0.10/24"])) }
     harness.rewriteFile(Harness.clusterFile(addresses: "[10.0.0.10/24]"))
-    #expect(await harness.runningNode.reloadResult() == .success("ingress changed; removed 10.0.0.9/24"))
+    #expect(
+      await harness.runningNode.reloadResult()
+        == .success("ingress changed; removed 10.0.0.9/24; 10.0.0.9 will stop answering"))
     try await eventually("removed on its thread") { harness.host.calls.contains(.removed(["10.0.0.9/24"])) }
     #expect(await harness.runningNode.status().virtualRouters.first?.transitions == 2)
     await harness.end()
@@ -92,7 +94,9 @@ import VRRP
     #expect(harness.host.filter?.vrids == [12, 13])
     harness.host.clearCalls()
     harness.rewriteFile(Harness.clusterFile())
-    #expect(await harness.runningNode.reloadResult() == .success("second removed; removed 10.0.0.19/24"))
+    #expect(
+      await harness.runningNode.reloadResult()
+        == .success("second removed; removed 10.0.0.19/24; 10.0.0.19 will stop answering"))
     try await eventually("gone") { await harness.runningNode.status().virtualRouters.map(\.name) == ["ingress"] }
     try await eventually("removed") { harness.host.calls.contains(.removed(["10.0.0.19/24"])) }
     let beforeRemoval = harness.host.calls.prefix { $0 != .removed(["10.0.0.19/24"]) }

@@ -98,6 +98,14 @@ import Testing
     await harness.end()
   }
 
+  @Test(
+    "Only an explicit refusal of the private file is a mistake",
+    arguments: [([65, 0], .sent([65])), ([1], .refused), ([], .failed), ([65], .failed), (nil, .failed)]
+      as [([UInt8]?, PrivateClusterFile.Transfer)])
+  func transfer(response: [UInt8]?, expected: PrivateClusterFile.Transfer) {
+    #expect(PrivateClusterFile.Transfer(response: response) == expected)
+  }
+
   @Test("A deleted file is a warning, and stops an upgrade, until it is restored")
   func deletion() async throws {
     let clusterKey = "/tmp/vipd-key-\(UInt64.random(in: 0 ... .max))"

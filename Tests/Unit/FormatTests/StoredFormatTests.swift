@@ -256,6 +256,15 @@ struct StoredFormatTests {
     }
   }
 
+  @Test("A file's entry opens again, and has the form of a transition, which 0.13.0 reads")
+  func fileChange() throws {
+    let line =
+      #"{"kind":"configuration","message":"added 10.0.10.40/24","node":"n1","time":"2027-01-05T04:54:11.237Z","version":1}"#
+    let entry = try #require(try openHistory(line).entries.first)
+    #expect(entry.kind == .file(node: "n1") && entry.cause == "added 10.0.10.40/24" && !entry.isMove)
+    #expect(try JSON.line(HistoryLine(entry)) == line)
+  }
+
   @Test("A standby change opens again, and a reader of flat entries, such as 0.11, skips it")
   func standbyChange() throws {
     let line = """

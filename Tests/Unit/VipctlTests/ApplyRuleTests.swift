@@ -186,6 +186,18 @@ struct ApplyRuleTests {
     #expect(!play(&rollout).contains(.install(on: "n3")) && rollout.failure?.contains("still holds") == true)
   }
 
+  @Test(
+    "The plan names the nodes whose file differs from most others",
+    arguments: [
+      (["old", "old", "old"], []), (["old", "fix", "old"], ["n2"]), (["old", "fix"], ["n1", "n2"]),
+      (["new", "old", "new"], []),
+    ] as [([String], [String])])
+  func hotfix(digests: [String], named: [String]) throws {
+    let file = try Self.file([1, 2, 3])
+    let nodes = zip(1..., digests).map { ApplyNode("n\($0)", before: Self.host($0, digest: $1), under: file) }
+    #expect(nodes.filter { !nodes.withOtherFile(than: $0, besides: "new").isEmpty }.map(\.name) == named)
+  }
+
   @Test("Each side recognizes the first message of 0.13, and refuses it")
   func olderSide() throws {
     guard case .ready(let ofAgent) = try JSON.decode(ApplyResponse.self, from: #"{"ready":{}}"#.utf8),

@@ -24,6 +24,7 @@ struct VirtualRouterChecks {
     checks.checkCandidateCount()
     checks.checkFamilies()
     checks.checkNetworks()
+    checks.checkPrefixLengths()
     checks.checkVersion()
     checks.checkMulticastPriorities()
     checks.checkPrimary()
@@ -164,6 +165,18 @@ struct VirtualRouterChecks {
           severity: .warning, position: place.position,
           message: "not in the network of \(address): \(names.joined(separator: ", "))",
           hint: hint, outsideAddress: address.ip))
+    }
+  }
+
+  /// The holder gets a route to each address's whole network, which overrides its default route.
+  private mutating func checkPrefixLengths() {
+    for (virtual, place) in zip(router.addresses, yaml.entries(of: "addresses")) where !virtual.ip.isLinkLocal {
+      let address: InterfaceAddress = virtual.address
+      let (shortest, usual): (Int, Int) = address.family == .ipv4 ? (8, 24) : (48, 64)
+      guard address.prefixLength < shortest else { continue }
+      diagnostics.warn(
+        "no LAN is as large as \(address.network)/\(address.prefixLength), and the holder may route all of it there",
+        at: place, hint: "write the prefix length of the address's network, such as /\(usual)")
     }
   }
 

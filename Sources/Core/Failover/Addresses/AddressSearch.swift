@@ -16,6 +16,12 @@ public struct AddressSearch: Sendable {
     public let interface: String
     /// The host's name if it is a standby.
     public var standby: String?
+
+    /// The finding and its remedy, if the host is unknown.
+    public var sentence: String {
+      "\(virtualRouter): another host (\(host) on \(interface)) already has \(address.ip) "
+        + "(correct the address, or remove it from that host)"
+    }
   }
 
   /// 192.0.0.8, which no host may have. RFC 7600

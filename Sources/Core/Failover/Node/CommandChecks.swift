@@ -62,6 +62,14 @@ public struct CommandChecks {
     return nil
   }
 
+  /// The virtual addresses that clients may use: this node has seen a member hold them, or a plain peer advertises.
+  public var addressesInService: Set<IPAddress> {
+    let withPlainHolder: [RouterController] = node.routers.filter { router in
+      router.advertisingHolder(at: now) != nil && !router.members.states.contains(where: \.isActive)
+    }
+    return node.newAddresses.held.union(withPlainHolder.flatMap(\.configuration.addresses).map(\.ip))
+  }
+
   // MARK: drain
 
   public func isHandingOver(_ vrid: VRID) -> Bool { node.routers[vrid]?.election.phase.handover != nil }

@@ -749,6 +749,12 @@ public nonisolated struct WireStatus: @unchecked Sendable {
     set {_uniqueStorage()._restartObstacle = newValue}
   }
 
+  /// The latest cluster files that have taken effect on the node, each with only its time and what it has changed.
+  public var fileChanges: [WireStatus.Transition] {
+    get {_storage._fileChanges}
+    set {_uniqueStorage()._fileChanges = newValue}
+  }
+
   public var unknownFields = SwiftProtobuf.UnknownStorage()
 
   /// Whether the node lacks a default route that it has had on the addresses' interfaces since its boot.
@@ -1976,7 +1982,7 @@ nonisolated extension WireStatusPart: SwiftProtobuf.Message, SwiftProtobuf._Mess
 
 nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = _protobuf_package + ".Status"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0\u{3}standby_changes\0\u{1}recheck\0\u{3}alert_digest\0\u{3}alert_deliveries\0\u{3}restart_obstacle\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}version\0\u{3}file_digest\0\u{3}is_healthy\0\u{3}is_drained\0\u{3}is_stopped\0\u{1}problems\0\u{1}trackers\0\u{1}roles\0\u{1}moves\0\u{1}transitions\0\u{3}standby_changes\0\u{1}recheck\0\u{3}alert_digest\0\u{3}alert_deliveries\0\u{3}restart_obstacle\0\u{3}file_changes\0")
 
   fileprivate class _StorageClass {
     var _version: String = String()
@@ -1994,6 +2000,7 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
     var _alertDigest: UInt64? = nil
     var _alertDeliveries: UInt64 = 0
     var _restartObstacle: String = String()
+    var _fileChanges: [WireStatus.Transition] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2019,6 +2026,7 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       _alertDigest = source._alertDigest
       _alertDeliveries = source._alertDeliveries
       _restartObstacle = source._restartObstacle
+      _fileChanges = source._fileChanges
     }
   }
 
@@ -2052,6 +2060,7 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         case 13: try { try decoder.decodeSingularFixed64Field(value: &_storage._alertDigest) }()
         case 14: try { try decoder.decodeSingularUInt64Field(value: &_storage._alertDeliveries) }()
         case 15: try { try decoder.decodeSingularStringField(value: &_storage._restartObstacle) }()
+        case 16: try { try decoder.decodeRepeatedMessageField(value: &_storage._fileChanges) }()
         default: break
         }
       }
@@ -2109,6 +2118,9 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
       if !_storage._restartObstacle.isEmpty {
         try visitor.visitSingularStringField(value: _storage._restartObstacle, fieldNumber: 15)
       }
+      if !_storage._fileChanges.isEmpty {
+        try visitor.visitRepeatedMessageField(value: _storage._fileChanges, fieldNumber: 16)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2133,6 +2145,7 @@ nonisolated extension WireStatus: SwiftProtobuf.Message, SwiftProtobuf._MessageI
         if _storage._alertDigest != rhs_storage._alertDigest {return false}
         if _storage._alertDeliveries != rhs_storage._alertDeliveries {return false}
         if _storage._restartObstacle != rhs_storage._restartObstacle {return false}
+        if _storage._fileChanges != rhs_storage._fileChanges {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -3070,4 +3083,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 4dbe6dcd1ddb57ca5b3fb618677d8fe7af4e10ba7f48ef8de59f0b11976a9f00  peers.proto
+// SHA-256: 53ca652da60c226031399d814d5cb1c21636a6f70184824ae4ad8c3cf786e046  peers.proto

@@ -54,6 +54,11 @@ extension ClusterView {
     return isClosed ? .closedPort(port: election.verifiedPortInWords) : nil
   }
 
+  /// Whether another live node runs the cluster file with this digest.
+  public func hasPeer(withFile digest: String) -> Bool {
+    cluster.liveNodes.contains { $0.name != cluster.local.name && $0.known.report.digest == digest }
+  }
+
   /// For each live node, the latest of this node's requests to which it has given such a response.
   func responses(_ kind: (Rechecks.Message) -> [String: Duration]) -> [String: Duration] {
     guard let request = cluster.local.recheck.request else { return [:] }

@@ -79,9 +79,11 @@ public struct TransitionRecord: Codable, Sendable, Hashable {
   public var outages: [HistoryEntry] = []
   /// When addresses lost and regained their ready standby, the oldest first.
   public var standbyChanges: [HistoryEntry] = []
+  /// When a cluster file took effect, each with its `node` and what it has changed; the oldest first.
+  public var files: [ControlEvent]?
 
   enum CodingKeys: String, CodingKey {
-    case transitions, others, moves, outages
+    case transitions, others, moves, outages, files
     case standbyChanges = "standby_changes"
   }
 }

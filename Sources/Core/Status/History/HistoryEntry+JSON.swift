@@ -20,10 +20,13 @@ extension HistoryEntry: Codable {
     var addresses: [IPAddress]?
     var hasStandby: Bool?
     var virtualRouters: [String]?
+    /// Only `vipctl history --json` writes a file's entry in this form.
+    var fileOn: String?
 
     enum CodingKeys: String, CodingKey {
       case time, from, to, cause, observers, addresses
       case hasStandby = "has_standby"
+      case fileOn = "file_on"
       case virtualRouters = "virtual_routers"
       case virtualRouter = "virtual_router"
       case silence = "silence_seconds"
@@ -59,6 +62,7 @@ extension HistoryEntry: Codable {
     var fields = Fields(time: time, virtualRouter: virtualRouter, from: from, to: to, cause: cause)
     switch kind {
     case .move, .transition: break
+    case .file(let node): fields.fileOn = node
     case .silence(let length, _): fields.silence = Seconds(wrappedValue: length)
     case .splitBrain(let length, _): fields.splitBrain = Seconds(wrappedValue: length)
     case .health(let isHealthy, _): fields.isHealthy = isHealthy

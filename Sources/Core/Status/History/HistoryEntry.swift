@@ -31,6 +31,8 @@ public struct HistoryEntry: Sendable, Hashable {
     case outage(Duration, observers: [String])
     /// These virtual routers have lost their ready standby, or have one again.
     case standby(isReady: Bool, holder: String, virtualRouters: [String])
+    /// A cluster file has taken effect on this node. The entry is about no particular virtual router.
+    case file(node: String)
     /// A node has changed its state.
     indirect case transition(ControlEvent)
   }
@@ -45,7 +47,7 @@ public struct HistoryEntry: Sendable, Hashable {
     switch kind {
     case .move(_, let holder): holder
     case .silence(_, let holder), .splitBrain(_, let holder), .health(_, let holder), .standby(_, let holder, _): holder
-    case .outage, .transition: nil
+    case .outage, .file, .transition: nil
     }
   }
 
@@ -86,13 +88,19 @@ public struct HistoryEntry: Sendable, Hashable {
   public var transition: ControlEvent? {
     if case .transition(let event) = kind { event } else { nil }
   }
+
+  /// The event that a cluster file has taken effect; nil for other kinds.
+  public var fileChange: ControlEvent? {
+    guard case .file(let node) = kind else { return nil }
+    return ControlEvent(time: time, kind: .configuration, message: cause, node: node)
+  }
 }
 
 extension HistoryEntry {
-  public init(_ transition: ControlEvent) {
-    self.init(
-      time: transition.time, virtualRouter: transition.virtualRouter ?? "", kind: .transition(transition),
-      cause: transition.message)
+  /// The entry for a transition, or for a cluster file that has taken effect.
+  public init(_ event: ControlEvent) {
+    let kind: Kind = event.kind == .configuration ? .file(node: event.node ?? "") : .transition(event)
+    self.init(time: event.time, virtualRouter: event.virtualRouter ?? "", kind: kind, cause: event.message)
   }
 
   /// The entry for what this node's election has recorded.

@@ -17,7 +17,7 @@ public struct HistoryLog: Sendable {
   /// A group of entries with its own size limit, so that a service in a crash loop cannot push the moves out of the
   /// log.
   fileprivate enum Share {
-    case moves, outages, standbyChanges, ownTransitions, othersTransitions
+    case moves, outages, standbyChanges, files, ownTransitions, othersTransitions
 
     var capacity: Int { self == .moves || self == .ownTransitions ? 1000 : 250 }
   }
@@ -52,7 +52,10 @@ public struct HistoryLog: Sendable {
   /// The losses and returns of a ready standby.
   var standbyChanges: [HistoryEntry] { entries(in: .standbyChanges) }
 
-  /// All entries but the transitions and the standby changes.
+  /// The cluster files that have taken effect, on all nodes.
+  var fileChanges: [ControlEvent] { entries(in: .files).compactMap(\.fileChange) }
+
+  /// The moves, and the entries about outages.
   public var moves: [HistoryEntry] { entries.filter { $0.share == .moves || $0.share == .outages } }
 
   /// For each virtual router whose holder has restarted vipd without a move, returns how long that node had held the
@@ -87,7 +90,7 @@ public struct HistoryLog: Sendable {
     let others = entries(in: .othersTransitions).compactMap(\.transition)
     return TransitionRecord(
       transitions: transitions, others: others, moves: entries(in: .moves),
-      outages: entries(in: .outages).mergingObservers, standbyChanges: standbyChanges)
+      outages: entries(in: .outages).mergingObservers, standbyChanges: standbyChanges, files: fileChanges)
   }
 
   private func entries(in share: Share) -> [HistoryEntry] { entries.filter { $0.share == share } }
@@ -99,6 +102,7 @@ extension HistoryEntry {
     case .move, .silence: .moves
     case .splitBrain, .health, .outage: .outages
     case .standby: .standbyChanges
+    case .file: .files
     case .transition(let event): event.node == nil ? .ownTransitions : .othersTransitions
     }
   }
@@ -106,7 +110,7 @@ extension HistoryEntry {
   /// Whether two entries record the same event. This compares only the identifying fields, because a node with another
   /// version may forward an entry without the fields that it does not know.
   fileprivate func isSame(as other: HistoryEntry) -> Bool {
-    guard hasStandby == other.hasStandby else { return false }
+    guard hasStandby == other.hasStandby, fileChange?.node == other.fileChange?.node else { return false }
     return virtualRouter == other.virtualRouter && transition == other.transition && key == other.key
   }
 

@@ -86,6 +86,7 @@ public struct ClusterMonitor: Sendable {
     for entry in entries where history.add(entry) { directives.append(.record(entry)) }
     let dueAlerts: [Directive] = alerts.dueAlerts(in: view, at: now)
     var message = ReportMessage(local.report, history: history, wallClock: wallClock)
+    message = message.adding(fileChanges: history.fileChanges.filter { $0.node == local.name })
     message.recheck = rechecks.message
     message.lastAlert = alerts.lastAlert
     directives.append(.report(message.encoded))

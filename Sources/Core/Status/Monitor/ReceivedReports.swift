@@ -48,7 +48,12 @@ struct ReceivedReports: Sendable {
         // The transitions in the first report after a start are old.
         if old != nil { directives.append(.publish(announcement(of: event, by: peer.name, wallClock: wallClock))) }
       }
-      for entry in message.moves + message.standbyChanges where history.add(entry) { directives.append(.record(entry)) }
+      let files: [HistoryEntry] = message.fileChanges.map { event in
+        HistoryEntry(time: event.time, virtualRouter: "", kind: .file(node: peer.name), cause: event.message)
+      }
+      for entry in message.moves + message.standbyChanges + files where history.add(entry) {
+        directives.append(.record(entry))
+      }
 
       var entry = Entry(
         digest: sent.digest, fileDigest: local.report.digest, report: message.report, lastChange: now,

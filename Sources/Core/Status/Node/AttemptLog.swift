@@ -103,6 +103,9 @@ public struct AttemptLog: Sendable {
     return Change(reachability: latest, endedOutage: endedOutage)
   }
 
+  /// Makes the successes so far prove nothing, because the next attempts include more addresses.
+  mutating func forgetSuccesses() { latest.hasSucceeded = false }
+
   /// Records that this node has no link to the addresses at the moment.
   public mutating func recordLostLink() { wasCutOff = true }
 

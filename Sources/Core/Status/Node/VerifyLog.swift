@@ -15,13 +15,23 @@ public struct VerifyLog: Sendable {
   public var portSurveyBegin: Instant?
   /// Whether the helper has failed since its last attempt, so that no new result can be expected.
   public var hasLostHelper: Bool = false
+  /// The addresses that the attempts leave out.
+  public private(set) var omitted: [IPAddress] = []
 
   /// - Parameter previous: the log before a reload. Its attempts still count if only the nodes or `failover` have changed.
   public init(_ verification: ClusterConfiguration.Verification, wasReachedBeforeStart: Bool, previous: VerifyLog?) {
     self.verification = verification
     attempts = AttemptLog(wasReachedBeforeStart: wasReachedBeforeStart)
     guard let previous, previous.verification.check == verification.check else { return }
-    if previous.verification.addresses == verification.addresses { attempts = previous.attempts }
+    guard previous.verification.addresses == verification.addresses else { return }
+    attempts = previous.attempts
+    omitted = previous.omitted
+  }
+
+  /// An address that was left out has never answered, so it must not count as one that has stopped answering.
+  public mutating func omit(_ addresses: [IPAddress]) {
+    if !omitted.allSatisfy(addresses.contains) { attempts.forgetSuccesses() }
+    omitted = addresses
   }
 
   /// Forgets that nodes were closed while they were alive, unless they still are. They may return repaired.

@@ -23,6 +23,7 @@ extension ReportMessage {
     moves = wire.moves.map(HistoryEntry.init)
     standbyChanges = wire.standbyChanges.map(HistoryEntry.init)
     transitions = wire.transitions.map(ControlEvent.init)
+    fileChanges = wire.fileChanges.map { ControlEvent(time: $0.time, kind: .configuration, message: $0.message) }
     recheck = Rechecks.Message(wire.recheck)
     if wire.hasAlertDigest { lastAlert = LastAlert(digest: wire.alertDigest, deliveries: wire.alertDeliveries) }
   }
@@ -62,6 +63,7 @@ extension ReportMessage {
     wire.moves = moves.map(\.wire)
     wire.standbyChanges = standbyChanges.map(\.wire)
     wire.transitions = transitions.map(\.wire)
+    wire.fileChanges = fileChanges.map(\.wire)
     wire.recheck = recheck.wire
     wire.restartObstacle = report.restartObstacle ?? ""
     if let lastAlert {

@@ -11,6 +11,8 @@ public struct ReportMessage: Sendable, Hashable {
   public var moves: [HistoryEntry] = []
   /// Likewise, the latest losses and returns of a ready standby.
   public var standbyChanges: [HistoryEntry] = []
+  /// The latest cluster files that have taken effect on the node.
+  var fileChanges: [ControlEvent] = []
   var recheck = Rechecks.Message()
   var lastAlert: LastAlert?
 }
@@ -20,6 +22,8 @@ extension ReportMessage {
   private static let repeatPeriod = Duration.seconds(3)
   private static let minTransitions = 4
   private static let maxTransitions = 64
+  /// A change, and its rollback.
+  private static let maxFileChanges: Int = 2
   /// A message repeats at least this many of the latest moves, so that a node that was absent learns of them.
   private static let minMoves = 32
   /// The maximum number of moves in a message. It is high because hundreds of virtual routers may move together.
@@ -75,7 +79,17 @@ extension ReportMessage {
     }
     return ReportMessage(
       limiting: report.restricted(to: nodes, virtualRouters: names), transitions: usableTransitions,
-      moves: moves.filter(isUsable), standbyChanges: standbyChanges.filter(isUsable))
+      moves: moves.filter(isUsable), standbyChanges: standbyChanges.filter(isUsable)
+    ).adding(fileChanges: fileChanges.filter { isPlausible($0.time) })
+  }
+
+  /// This message with the latest of these changes, within the limits.
+  func adding(fileChanges: [ControlEvent]) -> ReportMessage {
+    var message: ReportMessage = self
+    message.fileChanges = fileChanges.suffix(Self.maxFileChanges).map { event in
+      ControlEvent(time: event.time, kind: .configuration, message: NodeReport.short(event.message))
+    }
+    return message
   }
 }
 

@@ -131,7 +131,7 @@ struct ApplyRun {
     return ApplyRequest.Change(
       file: contents, runningFile: copies.first { ClusterFile.digest(of: $0) == node.before.daemon?.digest },
       key: node.before.hasKey || node.role == .removed ? nil : key, timeLimit: stepLimit,
-      isForced: options.force)
+      isForced: options.force, isFirst: nodes.allSatisfy { $0.before.daemon == nil })
   }
 
   private mutating func tryFile() throws {
@@ -161,12 +161,17 @@ struct ApplyRun {
     let change: ApplyRequest.Change = change(for: node)
     var lines: [String] = trial.plan?.lines ?? ["vipd is not running, so the file was checked, but not tried"]
     lines += trial.brokenScripts.map { "refused: a hook or an alert cannot run: \($0)" }
+    lines += trial.addressRefusals.map { "\(options.force ? "forced" : "refused"): \($0)" }
     if trial.isRefused, !options.force, before.digest == digest {
       lines.append("this file is on disk already, and a restart would use it (correct it first)")
     }
     if change.key != nil { lines.append("gets the cluster key") }
     if !before.isFileInEffect, before.digest != nil, before.digest != digest {
       lines.append("the file on disk is not in effect, and is kept as \(options.path).previous")
+    }
+    let others: [String] = nodes.withOtherFile(than: node, besides: digest)
+    if !others.isEmpty {
+      lines.append("its present file differs from that of \(others.inWords), and is kept as \(options.path).previous")
     }
     if before.daemon != nil, !before.isFileInEffect, change.runningFile == nil {
       lines.append("a rollback is impossible, because no node has a copy of the file that is in effect")

@@ -12,7 +12,7 @@ struct HistoryCommand: AsyncParsableCommand {
     discussion: """
       vipd keeps the last 1,000 moves and the latest transitions of all nodes, across restarts and reboots.
 
-      It also shows outages, and when an address lost and regained its ready standby for at least 5 s. These entries do not count as moves.
+      It also shows outages, each cluster file that took effect on a node, and when an address lost and regained its ready standby for at least 5 s. These entries do not count as moves.
       """)
 
   @Option(name: [.customShort("n"), .long], help: "Show only this many of the most recent entries.")
@@ -47,7 +47,7 @@ struct HistoryCommand: AsyncParsableCommand {
         Terminal.write(try event.line(asJSON: json, color.style))
       }
     } else {
-      let entries = record.moves + record.outages + record.standbyChanges
+      let entries = record.moves + record.outages + record.standbyChanges + (record.files ?? []).map(HistoryEntry.init)
       let moves = entries.filter { $0.time >= begin }.sorted { $0.time < $1.time }
       let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
       Terminal.write(json ? try page.json : page.text(width: Terminal.outputWidth, color.style))

@@ -69,7 +69,7 @@ struct InitCommand: AsyncParsableCommand {
   }
 
   func run() async throws {
-    let file = try validFile()
+    let (file, configuration) = try validFile()
     let loginNotes: [String] = try await tryHTTPChecks(of: file)
     try writeFiles(file)
     let paragraphs = [siteNotes, loginNotes, verifyNotes(for: file), timingNotes(for: file)]
@@ -77,9 +77,13 @@ struct InitCommand: AsyncParsableCommand {
       Terminal.write("\n" + paragraph.joined(separator: "\n") + "\n")
     }
     Terminal.write(await remainingSteps(for: file.nodes))
+    // Only a warning, because the address may be about to move into the cluster. Without root, `apply` still finds it.
+    for finding in (try? FirstStart(with: configuration)?.addressesInUse()) ?? [] {
+      Terminal.report("warning: \(finding); a start of vipd would take it from that host")
+    }
   }
 
-  private func validFile() throws -> StarterFile {
+  private func validFile() throws -> (StarterFile, ClusterConfiguration) {
     guard let virtualAddress = InterfaceAddress(address) else {
       let hint: String = TypingMistake.hint(for: address).map { " (\($0))" } ?? ""
       throw CommandFailure(
@@ -97,7 +101,7 @@ struct InitCommand: AsyncParsableCommand {
     }
     guard let configuration = outcome.configuration else { throw CommandFailure("nothing was written") }
     try refuseChecks(in: configuration, ofOneAmong: hosts)
-    return file
+    return (file, configuration)
   }
 
   /// A check of one node's address has the same result on all nodes, so it could never move the virtual address.

@@ -10,10 +10,13 @@ struct ReloadCommand: AsyncParsableCommand {
     commandName: "reload",
     abstract: "Try this node's cluster file, and apply it.",
     discussion: """
-      vipd first runs each new or changed health check. It refuses the file, and keeps its configuration, if the file \
-      has errors, if the cluster key is gone, if a new address belongs to another host or a standby, or if a check fails that is new \
-      or has passed so far. A new check may fail on a drained node, and with `primary`, unless no node would hold the \
-      address. An interrupted reload changes nothing. Warnings go to standard error.
+      vipd first tries the file: it runs each new or changed health check, and asks the network about each new address. \
+      If the file has errors, or would make things worse, vipd refuses it, says why, and keeps its configuration. An \
+      interrupted reload changes nothing either. Warnings go to standard error.
+
+      A file makes things worse if a check fails that is new or has passed so far, if it replaces an address that has a \
+      holder, if a new address is in use or in none of this host's networks, if it removes the holder while no successor \
+      is ready, or if the cluster key is gone. A new check may fail on a drained node, and so may one with `primary`.
       """)
 
   @Flag(

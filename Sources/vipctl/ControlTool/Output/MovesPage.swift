@@ -1,7 +1,8 @@
 import Status
 import TextOutput
 
-/// The output of `vipctl history`: an entry for each time that an address moved or failed, or its standby did. Pure.
+/// The output of `vipctl history`: an entry for each time that an address moved or failed, its standby did, or a
+/// file took effect. Pure.
 struct MovesPage {
   let moves: [HistoryEntry]
   let status: NodeStatus
@@ -36,10 +37,12 @@ struct MovesPage {
   private func cells(of move: HistoryEntry) -> [TextTable.Cell] {
     let age = Duration(timestamp: move.time).map { time in max(now - time, .zero).ageInWords }
     let time = String(move.time.prefix("YYYY-MM-DDThh:mm:ss".count)).replacing("T", with: " ")
-    return [.init(time, .dim), .init(age ?? "–"), .init(status.title(of: move)), event(of: move)]
+    let title: String = move.fileChange == nil ? status.title(of: move) : "–"
+    return [.init(time, .dim), .init(age ?? "–"), .init(title), event(of: move)]
   }
 
   private func event(of move: HistoryEntry) -> TextTable.Cell {
+    if case .file(let node) = move.kind { return .init("new file on \(node)") }
     if let outage = move.outage { return .init("unreachable for \(outage.inWords)", .bad) }
     if case .splitBrain(let length, _) = move.kind { return .init("two holders for \(length.inWords)", .bad) }
     if let hasStandby = move.hasStandby { return hasStandby ? .init("standby ready") : .init("no standby", .warning) }

@@ -48,8 +48,7 @@ final class ApplyAgent {
     case .install: try await install()
     case .restore: try await restore()
     case .commit:
-      let hasForeignEdit: Bool = !before.isFileInEffect && files.original != change?.file
-      if isInstalled { files.commit(keepingOriginal: hasForeignEdit) }
+      if isInstalled { files.commit(keepingOriginal: files.original != change?.file) }
       isInstalled = false
     }
     return .done
@@ -103,6 +102,13 @@ final class ApplyAgent {
     ).get()
     var trial: Trial = Trial(brokenScripts: brokenScripts(in: file))
     self.change = change
+    if change.isFirst, let start = FirstStart(with: file) {
+      let old: ClusterConfiguration? = files.original.flatMap {
+        ClusterFile.parse(bytes: $0, fileName: "").configuration
+      }
+      // As in a reload, a host that cannot ask the network refuses nothing.
+      trial.addressRefusals = ((try? start.addressesInUse()) ?? []) + start.addressesOutside(since: old)
+    }
     guard before.daemon != nil else { return trial }
     try files.stage(change.file)
     defer { files.removeStaged() }
@@ -148,20 +154,7 @@ final class ApplyAgent {
     guard isInstalled else { return }
     isInstalled = false
     try files.restore()
-    do {
-      try await restoreRunningFile()
-    } catch {
-      await renewVerdictOnEdit()
-      throw error
-    }
-    await renewVerdictOnEdit()
-  }
-
-  /// Each reload has made vipd forget whether it refuses the edit that is back on disk. A dry run fails for any edit,
-  /// and renews that verdict.
-  private func renewVerdictOnEdit() async {
-    guard let change, before.daemon != nil, !before.isFileInEffect else { return }
-    _ = try? await client(for: change).reload(ReloadRequest(isDryRun: true))
+    try await restoreRunningFile()
   }
 
   private func restoreRunningFile() async throws {

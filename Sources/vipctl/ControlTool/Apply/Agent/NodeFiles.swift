@@ -108,7 +108,7 @@ final class NodeFiles {
     hasAddedKey = false
   }
 
-  /// - Parameter keepingOriginal: whether the old file has an edit that was never in effect.
+  /// - Parameter keepingOriginal: whether the old file differs. It stays as `.previous`, with its owner and its mode.
   func commit(keepingOriginal: Bool) {
     _ = keepingOriginal ? rename(savedPath, target + ".previous") : unlink(savedPath)
     isReplaced = false

@@ -44,6 +44,8 @@ enum ApplyRequest: Codable, Sendable {
     var timeLimit: Duration
     /// Whether the file is applied even if it makes things worse.
     var isForced: Bool
+    /// Whether no node runs vipd, so that none can try the file's addresses.
+    var isFirst: Bool
   }
 }
 
@@ -96,6 +98,8 @@ struct Trial: Codable, Sendable {
   var plan: ReloadPlan?
   /// The new hooks and alerts whose programs cannot run there.
   var brokenScripts: [String] = []
+  /// Without a running vipd: what speaks against the file's addresses.
+  var addressRefusals: [String] = []
 
-  var isRefused: Bool { plan?.refusals.isEmpty == false || !brokenScripts.isEmpty }
+  var isRefused: Bool { plan?.refusals.isEmpty == false || !brokenScripts.isEmpty || !addressRefusals.isEmpty }
 }

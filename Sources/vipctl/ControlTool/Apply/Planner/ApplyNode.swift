@@ -77,6 +77,19 @@ extension [ApplyNode] {
   /// Whether a vipd hears this node, or sees it hold an address.
   func isAlive(_ name: String) -> Bool { contains { $0.before.daemon?.liveNodes.contains(name) == true } }
 
+  /// The nodes that have another file than `node`, as after a hotfix there; empty if more nodes share its file than any other.
+  ///
+  /// - Parameter newDigest: that of the file to apply, which replaces nothing.
+  func withOtherFile(than node: ApplyNode, besides newDigest: String) -> [String] {
+    func digest(of node: ApplyNode) -> String? { node.before.daemon?.digest ?? node.before.digest }
+    let groups: [String?: [ApplyNode]] = Dictionary(grouping: self, by: digest).filter {
+      ![nil, newDigest].contains($0.key)
+    }
+    guard let own = groups[digest(of: node)] else { return [] }
+    let others: [[ApplyNode]] = groups.filter { $0.key != digest(of: node) }.map(\.value)
+    return others.contains { $0.count >= own.count } ? others.joined().map(\.name).sorted() : []
+  }
+
   /// The node whose key file the nodes without a key get: one that runs with that key, or else any that has one.
   var keyDonor: ApplyNode? {
     let members: [ApplyNode] = filter { $0.role != .removed }.reversed()
