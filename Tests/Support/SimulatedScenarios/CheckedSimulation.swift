@@ -3,12 +3,16 @@ import Simulator
 import VRRP
 
 /// An invariant that every run must keep. Checkers see only the trace and the `ClusterModel` that is made from it, not
-/// the simulator.
+/// the simulator, except for a copy on which they can try what the run does not do.
 public protocol Checker: Sendable {
   /// Checks one step.
   /// - Parameter model: the cluster after the step.
   /// - Returns: a message for each violation.
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String]
+
+  /// Tries something on a copy of the simulation, just before a scheduled event happens. Most checkers do nothing.
+  /// - Returns: a message for each violation.
+  mutating func anticipate(_ incident: ExternalEvent, in simulation: Simulation, _ model: ClusterModel) -> [String]
 
   /// How often the checker has applied its main rule, with either result. A run without violations proves nothing if
   /// this is 0.
@@ -17,6 +21,8 @@ public protocol Checker: Sendable {
 
 extension Checker {
   public var name: String { "\(Self.self)" }
+
+  public func anticipate(_ incident: ExternalEvent, in simulation: Simulation, _ model: ClusterModel) -> [String] { [] }
 }
 
 /// A virtual router on one node, which most checkers use as a key.
@@ -65,7 +71,7 @@ public struct CheckedSimulation: Sendable {
     [
       AgreementChecker(), AddressChecker(), StabilityChecker(), AdvertisementChecker(), HandOverChecker(),
       NeighborChecker(), RivalryChecker(), OneHolderChecker(), BlockedVRRPChecker(),
-      NetworkChecker(), DemotionChecker(),
+      NetworkChecker(), DemotionChecker(), GateChecker(),
     ]
   }
 
@@ -75,7 +81,11 @@ public struct CheckedSimulation: Sendable {
 
   /// Runs up to and including `end`.
   public mutating func run(until end: Instant) {
-    while let step = simulation.next(until: end) { observe(step) }
+    var upcoming: (incident: ExternalEvent, simulation: Simulation)?
+    while let step = simulation.next(until: end, beforeIncident: { upcoming = ($0, $1) }) {
+      if let (incident, copy) = upcoming.take() { anticipate(incident, in: copy) }
+      observe(step)
+    }
     observe(Step(time: end, trace: []))
   }
 
@@ -88,6 +98,14 @@ public struct CheckedSimulation: Sendable {
 
   /// Adds a violation that only a comparison with another run shows.
   mutating func report(_ violation: Violation) { violations.append(violation) }
+
+  private mutating func anticipate(_ incident: ExternalEvent, in copy: Simulation) {
+    for index in checkers.indices {
+      for words in checkers[index].anticipate(incident, in: copy, model) {
+        violations.append(Violation(time: copy.now, rule: checkers[index].name, words: words))
+      }
+    }
+  }
 
   private mutating func observe(_ step: Step) {
     model.take(step)

@@ -59,5 +59,9 @@ struct EventQueue: Sendable {
     heap.insert(Entry(time: time, number: count, event: event))
   }
 
+  mutating func removeIncidents() {
+    heap = Heap(heap.unordered.filter { if case .incident = $0.event { false } else { true } })
+  }
+
   mutating func removeFirst() -> Event? { heap.popMin()?.event }
 }

@@ -38,6 +38,8 @@ public struct Host: Sendable {
   var isPortOpen = true
   var hasSpoofingFilter = false
   var hasDefaultRoutes = false
+  /// Whether a vipd has looked up the default routes since the boot, and found them.
+  var hasShownDefaultRoutes: Bool = false
   var monitoring = Monitoring()
   /// The virtual routers in which vipd is demoted, as the trace has it.
   var demotions: Set<VRID> = []
@@ -152,6 +154,7 @@ public struct Host: Sendable {
     drain = nil
     persistedState.demotions = nil
     persistedState.uplinks = nil
+    hasShownDefaultRoutes = false
     demotions = []
     replaceHelpers()
     loseProcess()

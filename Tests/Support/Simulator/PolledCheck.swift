@@ -13,7 +13,7 @@ public struct PolledCheck: Sendable, Hashable {
   /// How many of the next runs fail.
   var failingRuns = 0
   private(set) var nextRun = Instant(sinceBoot: .zero)
-  private var last: TrackerResult?
+  private(set) var last: TrackerResult?
   /// The number of counted runs in a row that had the last result.
   private var streak = 0
 

@@ -1,4 +1,5 @@
-// Drives each node's `ClusterMonitor` as the daemon does. Reports cost much time, so only clusters with `verify` have one.
+// Drives each node's `ClusterMonitor` as the daemon does. Reports cost much time, so only clusters with `verify` have one,
+// and others while a command waits for the gate.
 
 import Failover
 import NetworkTypes
@@ -17,6 +18,8 @@ struct Monitoring: Sendable {
   /// What the port surveys were told.
   var liveNodes: [String] = []
   var nextPortSurvey = Instant(sinceBoot: .zero)
+  /// As an uptime.
+  var filesExaminedAt: Duration = .zero
 }
 
 extension Simulation {
@@ -35,7 +38,7 @@ extension Simulation {
   }
 
   mutating func updateMonitor(on node: Int) {
-    guard let vipd = hosts[node].vipd, hosts[node].monitoring.deadline.takeIfDue(at: now) else { return }
+    guard hasMonitors, let vipd = hosts[node].vipd, hosts[node].monitoring.deadline.takeIfDue(at: now) else { return }
     guard now >= hosts[node].stalledUntil else { return scheduleMonitor(on: node, at: hosts[node].stalledUntil) }
     let snapshot = snapshot(of: vipd, on: node)
     let history = hosts[node].history
@@ -54,21 +57,35 @@ extension Simulation {
         }
       case .demotion(let demotion, let vrid):
         if !hosts[node].isStopping { handle(.demotion(demotion, in: vrid), on: node) }
-      case .repeatProbes, .repeatChecks, .alert, .log, .publish, .serviceStatus: break
+      case .repeatProbes:
+        hosts[node].monitoring.nextPortSurvey = now
+        hosts[node].monitoring.filesExaminedAt = uptime(on: node)
+      case .repeatChecks:
+        let polled: [String] = vipd.configurations.trackerNames.filter { hosts[node].checks[$0] != nil }
+        for check in polled { lineUp(.run(check: check), for: node) }
+      case .alert, .log, .publish, .serviceStatus: break
       }
     }
   }
 
-  private func snapshot(of vipd: Node, on node: Int) -> StatusSnapshot {
-    let uptime = now - hosts[node].monitoring.startedAt
+  func uptime(on node: Int) -> Duration { now - hosts[node].monitoring.startedAt }
+
+  func snapshot(of vipd: Node, on node: Int) -> StatusSnapshot {
+    let uptime: Duration = uptime(on: node)
     var snapshot = StatusSnapshot(
       of: vipd, among: hosts.map(\.name), version: "simulated", uptime: uptime,
       file: ConfigurationStatus("vipd.yaml", digest: "", loaded: uptime, rejected: nil), at: now, wallClock: wallClock)
     snapshot.verifyLogs = hosts[node].monitoring.verifyLogs
+    snapshot.filesExaminedAt = hosts[node].monitoring.filesExaminedAt
     snapshot.trackers = vipd.configurations.trackerNames.map { name in
       var tracker = TrackerStatus(pending: name, kind: "script", since: .zero)
       tracker.pending = vipd.conditions.trackers[name] == nil
       tracker.up = vipd.conditions.trackers[name]?.isUp == true
+      // The result of a tracker that is not polled is always current.
+      let poll: TrackerResult.Poll? = hosts[node].checks[name]?.last?.poll
+      tracker.lastBegin = tracker.pending ? nil : poll?.begin ?? now
+      // Only the gate reads this, so other runs save the reports that it would cause.
+      tracker.isFalling = isInquiring && tracker.up && poll?.hasPassed == false
       return tracker
     }
     return snapshot

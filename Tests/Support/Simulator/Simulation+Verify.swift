@@ -56,6 +56,8 @@ extension Simulation {
     if attempt == .answered { hosts[node].reachedTargets.insert(addresses) }
     let survey = attempt.isFailure ? OutageSurvey(openNodes: surveyPorts(of: log, from: node).openNodes) : nil
     _ = log.attempts.record(attempt, outageSurvey: survey, failedAddresses: failed, at: now, wallClock: wallClock)
+    let isTolerated: Bool = attempt.isFailure && !log.reachability(at: now).isFailure
+    log.attemptBegin = isTolerated ? nil : now
   }
 
   private func survey(_ router: RouterController, from node: Int, _ log: inout VerifyLog) {
@@ -65,6 +67,7 @@ extension Simulation {
     let liveNodes = hosts[node].monitoring.liveNodes
     if log.portSurvey == nil || hosts[node].monitoring.nextPortSurvey <= now {
       log.portSurvey = (survey.updated(liveNodes: liveNodes), now)
+      log.portSurveyBegin = now
     } else if let last = log.portSurvey?.result, let closed = last.liveClosedNodes {
       let retry = PortSurvey(openNodes: closed.filter(survey.openNodes.contains), closedNodes: [])
       log.portSurvey = (last.updated(with: retry, liveNodes: liveNodes), now)

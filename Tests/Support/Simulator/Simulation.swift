@@ -37,7 +37,10 @@ public struct Simulation: Sendable {
   /// The index of the host that receives datagrams to an address.
   var owners: [IPAddress: Int] = [:]
   /// Whether any virtual router has `verify`.
-  let hasMonitors: Bool
+  let hasVerify: Bool
+  /// Whether a command waits for the gate. See ``ask(_:on:repeats:)``.
+  var isInquiring: Bool = false
+  var hasMonitors: Bool { hasVerify || isInquiring }
 
   @TaskLocal public static var observer: (any Observer)?
 
@@ -59,13 +62,13 @@ public struct Simulation: Sendable {
     hosts = cluster.nodes.enumerated().map { Host($1, number: $0, networks: networks.names) }
     clients = cluster.clients.map { Client(name: $0) }
     self.random = random
-    hasMonitors = cluster.nodes.flatMap(\.virtualRouters).contains { $0.demotionStep != nil }
+    hasVerify = cluster.nodes.flatMap(\.virtualRouters).contains { $0.demotionStep != nil }
     for index in hosts.indices {
       hosts[index].helpers = cluster.scripts.mapValues(SimulatedHelper.init)
       if !cluster.scripts.isEmpty { queue.add(.heartbeat(node: index), at: now) }
       learnAddresses(of: index)
     }
-    if hasMonitors { queue.add(.verify, at: now) }
+    if hasVerify { queue.add(.verify, at: now) }
   }
 
   /// Schedules an event, which must not be in the past. Events at the same time happen in the order in which they were
@@ -76,15 +79,19 @@ public struct Simulation: Sendable {
   }
 
   /// Advances to the next event. If there is none up to `limit`, advances to `limit` and returns nil.
-  public mutating func next(until limit: Instant) -> Step? {
+  ///
+  /// - Parameter beforeIncident: gets each scheduled event, and the simulation just before that event happens.
+  public mutating func next(
+    until limit: Instant, beforeIncident: (ExternalEvent, Simulation) -> Void = { _, _ in }
+  ) -> Step? {
     // Most hellos change nothing, and then are not a step.
-    repeat { guard advance(until: limit) else { return nil } } while trace.isEmpty
+    repeat { guard advance(until: limit, beforeIncident) else { return nil } } while trace.isEmpty
     defer { trace = [] }
     return Step(time: now, trace: trace)
   }
 
   /// - Returns: whether anything happened before `limit`.
-  private mutating func advance(until limit: Instant) -> Bool {
+  private mutating func advance(until limit: Instant, _ beforeIncident: (ExternalEvent, Simulation) -> Void) -> Bool {
     let event = queue.nextTime ?? limit + .seconds(1)
     let deadline = earliestDeadline
     // At the same time, the event comes before deadlines, even overdue ones: the daemon also reads everything that has
@@ -94,6 +101,7 @@ public struct Simulation: Sendable {
       serveDeadline(of: deadline.host)
     } else if event <= limit, let first = queue.removeFirst() {
       now = event
+      if case .incident(let incident) = first { beforeIncident(incident, self) }
       take(first)
     } else {
       now = limit
@@ -265,7 +273,7 @@ extension Simulation {
     hosts[node].inbox = []
   }
 
-  private mutating func lineUp(_ input: Host.Input, for node: Int) {
+  mutating func lineUp(_ input: Host.Input, for node: Int) {
     hosts[node].backlog += 1
     queue.add(.backlog(input, node: node), at: now)
   }
@@ -380,6 +388,7 @@ extension Simulation {
     if directives.contains(where: \.isJoin) { handle(.notJoined([:]), on: node) }
     if directives.contains(.kernel(.countTraffic)) { handle(.traffic(traffic(of: node)), on: node) }
     for case .kernel(.lookUpRoutes(let queries)) in directives where !hosts[node].isReconcilerHanging {
+      if hosts[node].hasDefaultRoutes { hosts[node].hasShownDefaultRoutes = true }
       handle(.defaultRoutes(hosts[node].answer(queries)), on: node, isRoutine: isRoutine)
     }
     for case .daemon(.recheck(let trackers)) in directives {

@@ -1,0 +1,83 @@
+import Testing
+
+@testable import SimulatedScenarios
+
+/// The gate's answers in simulated clusters, in which `a` holds the address and `b` is next.
+struct GateCheckerTests {
+  private static let commands: [String] = ["drain a", "move a b"]
+
+  /// Gives the command at 8.5 s, which is between two regular port surveys, and between two runs of the check.
+  private func checker(after events: String = "", _ command: String, more: String = "") throws -> GateChecker {
+    let scenario: Scenario = try Scenario(
+      text: """
+        node a 10.0.0.1
+        node b 10.0.0.2
+        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 preempt true track site:-150 \(more)
+        check site every 7s rise 1 fall 3
+        client laptop
+        at 0s: route a up
+        at 0s: route b up
+        at 0s: start a b
+        \(events)
+        at 8.5s: \(command)
+        end 9s
+        """)
+    let outcome: Outcome = scenario.run(detail: .nothing, checkers: [GateChecker()])
+    #expect(outcome.violations == [])
+    return try #require(outcome.examination.checkers.first as? GateChecker)
+  }
+
+  @Test("In a healthy cluster, both rules give a verdict", arguments: zip(commands, ["", "demotion 101"]))
+  func healthyCluster(command: String, more: String) throws {
+    let checker: GateChecker = try checker(command, more: more)
+    #expect(checker.admittedMoves == 1)
+    #expect(checker.harmlessCommands == 1)
+  }
+
+  @Test("The gate finds a port that has closed since the last survey")
+  func closedPort() throws {
+    let checker: GateChecker = try checker(after: "at 8.4s: port b down", "drain a", more: "demotion 101")
+    #expect(checker.refusals.first?.contains("port 443 is closed on b") == true)
+  }
+
+  @Test("The gate refuses a node that has lost its default route", arguments: commands)
+  func lostRoute(command: String) throws {
+    let checker: GateChecker = try checker(after: "at 8.4s: route b down", command)
+    #expect(checker.refusals.first?.contains("it has lost its default route") == true)
+  }
+
+  @Test("The gate refuses a node whose check fails, although `fall` tolerates that", arguments: ["6s", "8.4s"])
+  func failingCheck(since time: String) throws {
+    let checker: GateChecker = try checker(after: "at \(time): fail site on b runs 1000", "drain a")
+    #expect(checker.refusals.count == 1)
+  }
+
+  @Test("After a single failed run, the gate waits for the next one, and admits the command")
+  func singleFailedRun() throws {
+    let checker: GateChecker = try checker(after: "at 6s: fail site on b runs 1", "drain a")
+    #expect(checker.admittedMoves == 1)
+    #expect(checker.harmlessCommands == 0)
+  }
+
+  @Test("A forced drain does not ask the gate")
+  func forcedDrain() throws {
+    let checker: GateChecker = try checker("drain a forced")
+    #expect(checker.verdicts == 0 && checker.refusals.isEmpty)
+  }
+
+  @Test("Asking the gate does not change the run")
+  func runIsUnchanged() throws {
+    let scenario: Scenario = try Scenario(
+      text: """
+        node a 10.0.0.1
+        node b 10.0.0.2
+        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100
+        at 0s: start a b
+        at 6s: drain a
+        end 8s
+        """)
+    let asked: Outcome = scenario.run(detail: .everything, checkers: [GateChecker()])
+    let unasked: Outcome = scenario.run(detail: .everything, checkers: [])
+    #expect(asked.examination.transcript.text == unasked.examination.transcript.text)
+  }
+}
