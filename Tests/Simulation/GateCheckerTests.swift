@@ -52,6 +52,12 @@ struct GateCheckerTests {
     #expect(checker.refusals.count == 1)
   }
 
+  @Test("The gate refuses a node that doubts its Swarm's quorum, although the grace period tolerates that")
+  func doubtfulQuorum() throws {
+    let checker: GateChecker = try checker(after: "quorum site\nat 6s: fail site on b runs 1000", "drain a")
+    #expect(checker.refusals.count == 1)
+  }
+
   @Test("After a single failed run, the gate waits for the next one, and admits the command")
   func singleFailedRun() throws {
     let checker: GateChecker = try checker(after: "at 6s: fail site on b runs 1", "drain a")

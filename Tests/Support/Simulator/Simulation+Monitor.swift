@@ -85,7 +85,8 @@ extension Simulation {
       let poll: TrackerResult.Poll? = hosts[node].checks[name]?.last?.poll
       tracker.lastBegin = tracker.pending ? nil : poll?.begin ?? now
       // Only the gate reads this, so other runs save the reports that it would cause.
-      tracker.isFalling = isInquiring && tracker.up && poll?.hasPassed == false
+      let isInDoubt: Bool = poll?.hasPassed == false || poll?.quorum == .doubtful
+      tracker.isFalling = isInquiring && tracker.up && isInDoubt
       return tracker
     }
     return snapshot
