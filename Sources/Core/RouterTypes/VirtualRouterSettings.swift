@@ -45,18 +45,23 @@ public enum Preemption: Sendable, Hashable {
   case never
   /// Like `immediate`, but a healthy Active Router is replaced only when this node has been healthy for this time.
   case after(Duration)
+  /// vipd's default: ten seconds, because a proxy that has just started may pass its health check before it has loaded its
+  /// routes. See also ``rejoinDelay``.
+  case standard
 
-  /// vipd's default. It delays a failback because a proxy that has just started may pass its health check before it has
-  /// loaded its routes.
-  public static let standard = Preemption.after(.seconds(10))
+  /// The default delay after a `swarm` check has recovered. Swarm replaces the tasks of a manager that has rejoined.
+  public static let rejoinDelay: Duration = .seconds(30)
 
   /// Whether Preempt_Mode is false, always or for some time.
   public var protectsLowerPriority: Bool { self != .immediate }
 
   /// How long a node must be healthy before it takes over from a healthy one, after its start or a single failure.
   public var delay: Duration {
-    guard case .after(let delay) = self else { return .zero }
-    return delay
+    switch self {
+    case .immediate, .never: .zero
+    case .after(let delay): delay
+    case .standard: .seconds(10)
+    }
   }
 }
 

@@ -3,6 +3,7 @@ import Connections
 import Failover
 import Glibc
 import HostTools
+import LinuxNetwork
 import Logging
 import NetworkTypes
 import Synchronization
@@ -28,6 +29,9 @@ actor AddressWorker {
   private var messageLimiter = LogRateLimiter<String>()
   private var lastRead: Instant?
   private var nextRead: Instant?
+  /// Whether the next read must list the interfaces, which is far more work than a lookup of the routes.
+  private var areInterfacesStale: Bool = false
+  private var routeQueries: [RouteQuery] = []
   /// The indexes of the interfaces that had no link when they were last read.
   private var interfacesWithoutLink: Set<Int> = []
 
@@ -96,7 +100,7 @@ actor AddressWorker {
   private func begin(_ interfaces: [NetworkInterface], _ report: @escaping Report) {
     reconciler.updateInterfaces(interfaces)
     self.report = report
-    loop.onDeadline { self.readInterfaces() }
+    loop.onDeadline { self.read() }
     do throws(EpollLoopFailure) {
       try loop.watch(host.changeDescriptor) { self.networkChanged() }
     } catch {
@@ -123,7 +127,7 @@ extension AddressWorker {
   /// Returns when all requested changes are done and the kernel's addresses were reported again.
   func finish() {
     processMailbox()
-    if nextRead != nil { readInterfaces() }
+    if nextRead != nil { read() }
   }
 
   /// Lets old connections continue until the next vipd has started.
@@ -157,7 +161,9 @@ extension AddressWorker {
       report(.notJoined(failures.mapValues(\.description)))
     }
     if mail.countsTraffic { reportTraffic() }
-    if !mail.routeQueries.isEmpty { reportRoutes(mail.routeQueries) }
+    guard !mail.routeQueries.isEmpty else { return }
+    routeQueries = mail.routeQueries
+    reportRoutes()
   }
 
   /// Makes the kernel match the desired state, and sends the announcements.
@@ -169,7 +175,7 @@ extension AddressWorker {
     }
     kernel.finish()
     if let confirmation { report(.confirmed(confirmation)) }
-    if kernel.hasChanged { readInterfacesSoon() }
+    if kernel.hasChanged { readSoon(.interfaces) }
     for failure in kernel.sendFailures {
       // The limiter returns nil for a message that was logged too recently.
       let mayLog = messageLimiter.suppressed("\(failure)", at: .now()) != nil
@@ -177,9 +183,9 @@ extension AddressWorker {
     }
   }
 
-  private func reportRoutes(_ queries: [RouteQuery]) {
+  private func reportRoutes() {
     var routes: [Uplink: DefaultRoute] = [:]
-    for query in queries {
+    for query in routeQueries {
       do throws(HostNetworkFailure) {
         routes[query.uplink] = .via(
           interface: try host.interfaceToDistantHosts(query.uplink.family, from: query.source))
@@ -266,22 +272,30 @@ private struct HostKernel: AddressKernel {
 
 extension AddressWorker {
   private func networkChanged() {
-    if host.drainChanges() { readInterfacesSoon() }
+    if let change = host.drainChanges() { readSoon(change) }
   }
 
-  private func readInterfacesSoon() {
+  private func readSoon(_ change: LinuxHost.Change) {
+    if change == .interfaces { areInterfacesStale = true }
     let now = Instant.now()
-    guard let lastRead, now - lastRead < Self.minReadInterval else { return readInterfaces() }
+    guard let lastRead, now - lastRead < Self.minReadInterval else { return read() }
     nextRead = earliest(nextRead, lastRead + Self.minReadInterval)
     loop.setDeadline(nextRead)
   }
 
-  private func readInterfaces() {
+  private func read() {
     let now = Instant.now()
     lastRead = now
+    nextRead = nil
+    // After a report of the interfaces, the node asks for the routes itself.
+    if areInterfacesStale { readInterfaces(at: now) } else { reportRoutes() }
+    loop.setDeadline(nextRead)
+  }
+
+  private func readInterfaces(at now: Instant) {
     do throws(HostNetworkFailure) {
       let interfaces = try host.interfaces()
-      nextRead = nil
+      areInterfacesStale = false
       resetNeighborsOfRestoredLinks(interfaces)
       reconciler.updateInterfaces(interfaces)
       report(.interfaces(interfaces))
@@ -289,7 +303,6 @@ extension AddressWorker {
       logger.error("\(error)")
       nextRead = now + Self.readBackoff
     }
-    loop.setDeadline(nextRead)
   }
 
   /// Makes the kernel resolve neighbors again on the interfaces whose link has returned.

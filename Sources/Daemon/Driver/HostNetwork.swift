@@ -73,8 +73,8 @@ protocol HostNetwork: AnyObject, Sendable {
   func forgetUnresolvedNeighbors(on interfaces: Set<Int>)
   /// The descriptor that is readable when links, addresses, or default routes have changed.
   var changeDescriptor: CInt { get }
-  /// Reads the waiting notifications, and returns whether any of them matters.
-  func drainChanges() -> Bool
+  /// Reads the waiting notifications, and returns what they have made out of date.
+  func drainChanges() -> LinuxHost.Change?
 
   /// Installs all addresses in one exchange with the kernel, and returns a result for each. The kernel removes
   /// addresses that are not renewed within the lease; nil for no lease.

@@ -52,6 +52,8 @@ final class AddressProber {
     guard isComplete else { return nil }
     let answered: Set<IPAddress> = Set(findings?.filter(\.isOnUnknownHost).map(\.address) ?? [])
     let silent: Set<IPAddress> = findings.map { search.probedAddresses.subtracting($0.map(\.address)) } ?? []
-    return WithheldAddresses.Probe(answered: answered, silent: silent, hasNetwork: hasNetwork)
+    let own: [IPAddress] = context.driver.interfaces.flatMap(\.addresses).map(\.ip)
+    let unasked: Set<IPAddress> = asked.subtracting(search.probedAddresses).subtracting(own)
+    return WithheldAddresses.Probe(answered: answered, silent: silent, unasked: unasked, hasNetwork: hasNetwork)
   }
 }

@@ -41,7 +41,7 @@ final class DiskWatch {
     }
     examinedAt = begin
     switch found {
-    case .unknown: break
+    case .unknown: context.record(.examined(.unknown, begin: begin))
     case .unchanged: context.record(.examined(.unchanged, begin: begin))
     case .edited(let file): context.record(.examined(.edited(context.edit(to: file)), begin: begin))
     case .invalid: context.record(.examined(.invalid, begin: begin))

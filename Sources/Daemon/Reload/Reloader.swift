@@ -91,7 +91,9 @@ final class Reloader {
       }
       let message = (plan.changes + plan.checks.map(\.text)).joined(separator: "; ")
       let withheld: [AddressInUse.Finding] = request.isRollback ? findings.filter(\.isOnUnknownHost) : []
-      if plan.verdict != .unchanged { context.reporter.recordFile(historyLines(of: plan, for: loaded), on: plan.node) }
+      if loaded.digest != accepted.digest {
+        context.reporter.recordFile(historyLines(of: plan, for: loaded), on: plan.node)
+      }
       apply(loaded, withholding: Set(withheld.map(\.address)))
       if !findings.isEmpty { driver.submit(.cede(Set(findings.map(\.address)))) }
       context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
@@ -151,7 +153,8 @@ final class Reloader {
     guard plan.verdict == .unchanged else {
       let isSameFile: Bool = loaded.digest == accepted.digest
       let subject: String = isSameFile && context.withheldAddresses.isEmpty ? "a key or a password" : source.path
-      let outlook = plan.verdict == .refused ? "a reload would refuse it" : "`vipctl reload` would apply it"
+      let command: String = plan.refusals.isEmpty ? "vipctl reload" : "vipctl reload --force"
+      let outlook = plan.verdict == .refused ? "a reload would refuse it" : "`\(command)` would apply it"
       throw ControlFailure("\(subject) was changed, and has not been reloaded (\(outlook))", plan: plan)
     }
     return ControlConfirmation("a reload would change nothing", plan: plan)
@@ -187,7 +190,10 @@ final class Reloader {
     let forecast = MoveForecast(of: driver.node, trackers: trackers.candidateResults, at: .now())
     var plan = ReloadPlan(node: context.name.rawValue)
     plan.changes = loaded.changes(since: accepted, on: context.name)
-    let held: Set<IPAddress> = driver.checks.addressesInService
+    // This node cannot tell whether the virtual routers of other nodes are in service.
+    let unseen: Set<IPAddress> = accepted.cluster.virtualAddresses.subtracting(
+      accepted.cluster.virtualRouters(for: context.name).flatMap(\.addresses).map(\.ip))
+    let held: Set<IPAddress> = driver.checks.addressesInService.union(unseen)
     plan.changes += [file.lossOfAddresses(since: accepted.cluster, held: held)].compactMap(\.self)
     plan.changes += [absence(in: file)?.sentence, pendingRestart(for: file)?.text].compactMap(\.self)
     if request.isDryRun { plan.settings = file.settingChanges(since: accepted.cluster) }

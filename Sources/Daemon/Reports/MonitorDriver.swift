@@ -90,6 +90,7 @@ final class MonitorDriver {
       case .repeatProbes:
         guard !context.isStopping else { continue }
         verifications.repeatPortSurveys(with: context.helper(.checks))
+        context.driver.submit(.recheckRoutes)
         examineFiles()
       case .repeatChecks: if !context.isStopping { trackers.recheckAll() }
       case .record, .log, .publish, .serviceStatus: break

@@ -166,7 +166,8 @@ extension RunningTracker {
     status.streak = max(report.successes, report.failures)
     status.checks = report.checks
     status.timeouts = report.timeouts
-    status.isFalling = status.up && report.failures > 0
+    // A `swarm` check passes during its grace period.
+    status.isFalling = status.up && (report.failures > 0 || report.benignCause == .noQuorum)
     status.lastBegin = status.pending ? nil : report.lastCheckBegin
     return status
   }

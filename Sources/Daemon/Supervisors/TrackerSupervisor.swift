@@ -42,6 +42,7 @@ struct RunningTracker {
     guard let report = lastReport, let isUp = report.isUp else { return nil }
     var result = TrackerResult(
       isUp: isUp, weight: report.dynamicWeight, isStopping: report.isStopping, detail: isUp ? nil : report.detail)
+    if case .swarm = check.kind { result.isAboutSwarm = true }
     guard let begin = report.lastCheckBegin else { return result }
     let hasPassed: Bool = report.failures == 0
     let isInDoubt: Bool = report.benignCause == .noQuorum

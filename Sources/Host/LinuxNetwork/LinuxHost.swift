@@ -248,25 +248,31 @@ extension LinuxHost {
   /// The descriptor that is readable when links, addresses, or default routes have changed.
   public var changeDescriptor: CInt { changes.descriptor }
 
+  /// What the kernel's notifications have made out of date. A change of the interfaces may change the routes too.
+  public enum Change: Sendable { case routes, interfaces }
+
   /// Reads the queued notifications.
-  /// - Returns: whether the last result of `interfaces()` may be out of date, or a default route has changed. Renewed
-  ///   leases and new statistics do not matter. Lost notifications do.
-  public func drainChanges() -> Bool {
+  /// - Returns: nil if none matters, as with renewed leases and new statistics. Lost notifications do matter.
+  public func drainChanges() -> Change? {
     let known = knownInterfaces
-    var isOutOfDate = known == nil
+    var change: Change? = known == nil ? .interfaces : nil
     // Limited, so that constant changes do not keep the caller here. The descriptor stays readable.
     for _ in 0..<Self.maxChangeReads {
       let reading = changes.read { message in
-        if let known, !isOutOfDate { isOutOfDate = contradicts(known, message) }
+        guard let known, change != .interfaces else { return }
+        switch Int(message.pointee.nlmsg_type) {
+        case RTM_NEWROUTE, RTM_DELROUTE, RTM_NEWRULE, RTM_DELRULE: change = .routes
+        default: if contradicts(known, message) { change = .interfaces }
+        }
       }
       switch reading {
       case .messages: continue
-      case .overrun: isOutOfDate = true
-      case .drained: return isOutOfDate
-      case .failed: return true
+      case .overrun: change = .interfaces
+      case .drained: return change
+      case .failed: return .interfaces
       }
     }
-    return true
+    return .interfaces
   }
 
   /// Whether a notification reports something that differs from the known interfaces.
@@ -283,7 +289,6 @@ extension LinuxHost {
       let place = AddressPlacement(address: address.entry.address, interfaceIndex: address.interfaceIndex)
       let before = knownAddresses[place] ?? []
       return type == RTM_NEWADDR ? !before.contains(address.entry) : !before.isEmpty
-    case RTM_NEWROUTE, RTM_DELROUTE, RTM_NEWRULE, RTM_DELRULE: return true
     default: return false
     }
   }

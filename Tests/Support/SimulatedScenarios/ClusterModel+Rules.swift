@@ -81,7 +81,7 @@ extension ClusterModel {
     if isOnlyDrained(holder: holder, vrid), !isHealthy(node, at: priority, vrid) { return false }
     if priority == 255 || node.pinned.contains(vrid) { return true }
     switch configuration.preemption {
-    case .immediate, .after:
+    case .immediate, .after, .standard:
       let awaitsFile =
         priority < 254 && holder.configuration(of: vrid).map { hasAnotherFile(node, than: $0, vrid) } ?? false
       let failsBack = !isDamped(node, vrid) && !awaitsFile && !node.unrepaired.contains(vrid)

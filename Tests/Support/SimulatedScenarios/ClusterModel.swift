@@ -132,8 +132,8 @@ extension ClusterModel {
       // Allow for a newly started Backup waiting for a hello before it preempts. Priority 1 alone may only mean that
       // the holder has not heard any other host yet.
       if configuration.preemption.protectsLowerPriority { longestDelay = max(longestDelay, .milliseconds(1200)) }
-      if case .after(let delay) = configuration.preemption {
-        longestDelay = max(longestDelay, delay + .milliseconds(1200))
+      if configuration.preemption.delay > .zero {
+        longestDelay = max(longestDelay, configuration.preemption.delay + .milliseconds(1200))
       }
       // After VRRP works again, a Backup waits this much longer for the holder's advertisement.
       if configuration.addresses.contains(where: { $0.interface != nil }) {

@@ -12,7 +12,7 @@
 //   end 20s
 //
 // The first addresses of a node are on the network that VRRP uses. Events are written like `ExternalEvent.description`.
-// `preempt` is true, false, or a delay. A router keeps connections unless it has `connections ignore`, and `notify
+// `preempt` is true, false, default, or a delay. A router keeps connections unless it has `connections ignore`, and `notify
 // start 1s stop 3s` gives it a script. `demotion 21` stands for `verify: {failover: true}`, with the priority that a
 // demotion costs. `start-plain` starts a plain VRRP router, such as keepalived, in place of vipd.
 
@@ -141,6 +141,7 @@ private struct Words {
   mutating func preemption() throws -> Preemption {
     if take("true") { return .immediate }
     if take("false") { return .never }
+    if take("default") { return .standard }
     return .after(try duration())
   }
 
@@ -156,14 +157,16 @@ private struct Words {
     return .unicast
   }
 
-  /// `start 1s stop 3s`
+  /// `start 1s stop 3s`, and then perhaps `failing`
   mutating func scriptTimes() throws -> ScriptTimes {
     try expect("start")
     let start = try duration()
     try expect("stop")
     let stop = try duration()
     guard start > .zero, stop > .zero else { throw error("a script must take some time") }
-    return ScriptTimes(start: start, stop: stop)
+    var times = ScriptTimes(start: start, stop: stop)
+    times.keepsFailing = take("failing")
+    return times
   }
 
   /// `docker:-120`

@@ -40,6 +40,7 @@ extension Blueprint.RouterPlan {
     if !settings.keepsConnections { words.append("connections ignore") }
     if let demotionStep { words.append("demotion \(demotionStep)") }
     if let notify { words.append("notify start \(notify.start.text) stop \(notify.stop.text)") }
+    if notify?.keepsFailing == true { words.append("failing") }
     if let addressInterface { words.append("address-interface \(addressInterface)") }
     if settings.version == .v2 { words.append("version 2") }
     if let password { words.append("password \(password.text)") }
@@ -56,6 +57,7 @@ extension Preemption {
     switch self {
     case .immediate: "true"
     case .never: "false"
+    case .standard: "default"
     case .after(let delay): delay.text
     }
   }

@@ -42,6 +42,7 @@ public struct PolledCheck: Sendable, Hashable {
     if streak >= (hasPassed ? rise : fall) { result.isUp = hasPassed }
     result.poll = TrackerResult.Poll(hasPassed: hasPassed, begin: now, timeout: .milliseconds(100))
     if isQuorum {
+      result.isAboutSwarm = true
       result.poll?.hasPassed = hasPassed || result.isUp
       result.poll?.quorum = hasPassed ? .certain : .doubtful
     }

@@ -8,6 +8,8 @@ import VRRP
 public struct ScriptTimes: Sendable, Hashable {
   public var start: Duration
   public var stop: Duration
+  /// Whether it fails for the Active role, and is retried.
+  public var keepsFailing: Bool = false
 
   public init(start: Duration, stop: Duration) {
     precondition(start > .zero && stop > .zero, "a script takes time")
@@ -20,7 +22,6 @@ public struct ScriptTimes: Sendable, Hashable {
 /// the script only takes time.
 struct SimulatedHelper: Sendable {
   static let heartbeatInterval = Duration.milliseconds(500)
-  private static let script = Hook(["/usr/local/bin/notify"])
 
   let times: ScriptTimes
   private var schedule = HookSchedule()
@@ -52,7 +53,8 @@ struct SimulatedHelper: Sendable {
   mutating func advance(to now: Instant) {
     if let ended = run, ended.end <= now {
       run = nil
-      handle(.finished(ended.queueKind, nil), at: now)
+      let hasFailed: Bool = times.keepsFailing && lastOrder?.isHolding == true
+      handle(.finished(ended.queueKind, hasFailed ? HookFailure("exit code 1") : nil), at: now)
     }
     handle(.timer, at: now)
   }
@@ -72,6 +74,8 @@ struct SimulatedHelper: Sendable {
 
   private mutating func give(_ order: TargetRole, at now: Instant) {
     lastOrder = order
-    handle(.target(order, hooks: [Self.script]), at: now)
+    var script = Hook(["/usr/local/bin/notify"])
+    script.retries = times.keepsFailing
+    handle(.target(order, hooks: [script]), at: now)
   }
 }

@@ -58,6 +58,7 @@ extension Simulation {
       case .demotion(let demotion, let vrid):
         if !hosts[node].isStopping { handle(.demotion(demotion, in: vrid), on: node) }
       case .repeatProbes:
+        handle(.recheckRoutes, on: node)
         hosts[node].monitoring.nextPortSurvey = now
         hosts[node].monitoring.filesExaminedAt = uptime(on: node)
       case .repeatChecks:

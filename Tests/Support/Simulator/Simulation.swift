@@ -449,7 +449,10 @@ extension Simulation {
     for index in routers.indices {
       let vrid = routers[index].vrid
       dampedUntil[vrid] = routers[index].participation.dampingEnd
-      if routers[index].participation.isRepairUnproven || !routers[index].routeGaps.isEmpty { unrepaired.insert(vrid) }
+      let participation: Participation = routers[index].participation
+      if participation.isRepairUnproven || participation.isOutsideSwarm || !routers[index].routeGaps.isEmpty {
+        unrepaired.insert(vrid)
+      }
       if routers[index].hasOwnTrouble { hasOwnTrouble = true }
       let isDemoted = routers[index].participation.demotion != nil
       if hosts[node].vipd?.conditions.isStarted == true, isDemoted != hosts[node].demotions.contains(vrid) {

@@ -17,7 +17,7 @@ struct FileWarningTests {
         ClusterFile(
           addresses: ["10.0.10.39/24", "10.9.9.9/24"], trackers: ["proxy": "tcp: 80, weight: -5"],
           more: ["version: 2", "password: s3cret"]))
-      let reload = try cluster["n1"].run("sh", ["-c", "\(Programs.beside("vipctl")) reload >/run/stdout"])
+      let reload = try cluster["n1"].run("sh", ["-c", "\(Programs.beside("vipctl")) reload --force >/run/stdout"])
       #expect(reload.status.isSuccess && reload.output.contains(/warning: .* no failure of a check can move/))
       #expect(try !cluster["n1"].run("cat", ["/run/stdout"]).output.contains("warning"))
       #expect(try cluster.vipctl("reload", "--dry-run", on: "n1").output == "a reload would change nothing\n")

@@ -56,7 +56,9 @@ struct AddressInUseTests {
       try cluster.startKeepalived(on: "n1", priority: 200)
       try await cluster.wait(until: "keepalived holds the address") { cluster["n1"].holds(Cluster.address) }
       try cluster.start("n2")
-      try await cluster.wait(until: "vipd responds") { try cluster.status("n2").node == "n2" }
+      try await cluster.wait(until: "vipd hears keepalived") {
+        try cluster.status("n2").peers.contains { !$0.mismatches.isEmpty }
+      }
       try cluster.write(ClusterFile())
       try cluster.command("reload", on: "n2")
     }

@@ -14,9 +14,11 @@ struct AddressReloadTests {
       try await cluster.holder(is: "n1")
       let client = try await cluster.client()
       let transitions = try cluster.router(on: "n1").transitions
-      try cluster.write(ClusterFile(addresses: ["10.0.10.39/24", "10.0.10.41/24"]))
-      try await cluster.reloadAll()
-      try await cluster.awaitLog(of: "n1", saying: "ingress changed; removed 10.0.10.40/24; added 10.0.10.41/24")
+      for (hosts, change) in [([39, 40, 41], "added 10.0.10.41/24"), ([39, 41], "removed 10.0.10.40/24")] {
+        try cluster.write(ClusterFile(addresses: hosts.map { "10.0.10.\($0)/24" }))
+        try await cluster.reloadAll()
+        try await cluster.awaitLog(of: "n1", saying: "ingress changed; \(change)")
+      }
       try await cluster.holder(is: "n1")
       #expect(!cluster["n1"].holds("10.0.10.40") && cluster["n1"].holds("10.0.10.41"))
       _ = try await cluster.client(to: "10.0.10.41")

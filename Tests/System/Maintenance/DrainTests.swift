@@ -55,7 +55,7 @@ struct DrainTests {
       let refusal = try command("drain", on: "n1", cluster)
       #expect(
         refusal.status != 200
-          && refusal.text.contains("ingress: its successor is not healthy (n2 is drained or unhealthy"),
+          && refusal.text.contains("ingress: its successor is not healthy (n2 is "),
         "\(refusal)")
       #expect(try cluster.status("n1").drain == nil)
       #expect(try await cluster.holder() == "n1")

@@ -26,7 +26,7 @@ import VRRP
     #expect(router.vrid.rawValue == 12)
     #expect(router.addresses == [VirtualAddress(InterfaceAddress("10.0.0.9/24")!)])
     #expect(router.interval == .oneSecond)
-    #expect(router.preemption == .after(.seconds(10)) && !router.keepsConnections)
+    #expect(router.preemption == .standard && !router.keepsConnections)
     #expect(router.version == .v3)
     #expect(router.transport == .unicast)
     #expect(router.checksum == .auto)

@@ -5,6 +5,7 @@ import Dispatch
 import Failover
 import Glibc
 import HostTools
+import LinuxNetwork
 import Logging
 import NetworkTypes
 import Repository
@@ -171,9 +172,9 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
   func receivedPackets() -> [Int: UInt64] { [:] }
   func interfaceToDistantHosts(_ family: IPFamily, from source: IPAddress?) -> Int? { nil }
 
-  func drainChanges() -> Bool {
+  func drainChanges() -> LinuxHost.Change? {
     var count: eventfd_t = 0
-    return eventfd_read(changes, &count) == 0
+    return eventfd_read(changes, &count) == 0 ? .interfaces : nil
   }
 
   func renew(_ placements: [AddressPlacement], lease: Duration?) -> [Result<Void, HostNetworkFailure>] {

@@ -17,7 +17,7 @@ struct ChangeTests {
 
   private func changed(_ pair: TestPair) -> Bool {
     while waitUntilReadable([pair.left.changeDescriptor]) {
-      if pair.left.drainChanges() { return true }
+      if pair.left.drainChanges() != nil { return true }
     }
     return false
   }
@@ -30,12 +30,12 @@ struct ChangeTests {
   func quiet() throws {
     let namespace = try TestNamespace()
     let host = try LinuxHost.inside(namespace)
-    #expect(host.drainChanges())
+    #expect(host.drainChanges() == .interfaces)
     let all = try host.interfaces()
     #expect(all.map(\.name) == ["lo"])
     #expect(all.first?.isUp == true)
     #expect(all.first?.addresses.map(\.address.description) == ["127.0.0.1/8", "::1/128"])
-    #expect(!host.drainChanges())
+    #expect(host.drainChanges() == nil)
     #expect(!waitUntilReadable([host.changeDescriptor], seconds: 0))
   }
 
@@ -104,7 +104,7 @@ struct ChangeTests {
     _ = try pair.left.interfaces()
     for _ in 0..<10 { _ = pair.left.install(leased, lease: .seconds(60)) }
     #expect(waitUntilReadable([pair.left.changeDescriptor]))
-    #expect(!pair.left.drainChanges())
+    #expect(pair.left.drainChanges() == nil)
     #expect(!waitUntilReadable([pair.left.changeDescriptor], seconds: 0))
   }
 
@@ -117,7 +117,7 @@ struct ChangeTests {
     #expect(changed(pair))
     _ = try pair.left.interfaces()
     _ = pair.left.renew(leased, lease: .seconds(600))
-    #expect(!pair.left.drainChanges())
+    #expect(pair.left.drainChanges() == nil)
     try pair.leftNamespace.ip("address delete 10.77.7.250/16 dev left")
     #expect(changed(pair))
   }
@@ -143,9 +143,9 @@ struct ChangeTests {
     _ = try pair.left.interfaces()
     // Each renewal causes a notification of about 1 KiB that can be ignored. The queue holds 8 MiB.
     _ = pair.left.install(Array(repeating: ours, count: 20_000))
-    #expect(pair.left.drainChanges())
+    #expect(pair.left.drainChanges() == .interfaces)
     // After the remaining notifications are read, the descriptor is quiet.
-    while pair.left.drainChanges() {}
+    while pair.left.drainChanges() != nil {}
     #expect(!waitUntilReadable([pair.left.changeDescriptor], seconds: 0))
     try pair.leftNamespace.ip("address add 192.0.2.51/24 dev left")
     #expect(changed(pair))
@@ -162,5 +162,13 @@ struct ChangeTests {
     let found = try host.interfaces()
     #expect(found.count == 301)
     #expect(found.allSatisfy { $0.name.hasPrefix("a") == ($0.addresses.count == 1) || $0.name == "lo" })
+  }
+
+  @Test("A change of a routing rule does not ask for a new list of the interfaces")
+  func rule() throws {
+    let pair = try quietPair()
+    try pair.leftNamespace.ip("rule add from 10.8.0.1 table 7")
+    #expect(waitUntilReadable([pair.left.changeDescriptor]))
+    #expect(pair.left.drainChanges() == .routes)
   }
 }

@@ -107,7 +107,7 @@ struct NeighborWatchTests {
     _ = try right.interfaces()
     try rightNamespace.ip("address add 2001:db8::1/64 dev right")
     let isReported = try await eventually(seconds: 30) {
-      guard right.drainChanges() else { return false }
+      guard right.drainChanges() != nil else { return false }
       let addresses = try right.interfaces().first { $0.name == "right" }?.addresses ?? []
       return addresses.contains { $0.address == withPrefix("2001:db8::1/64") && $0.isDuplicate && !$0.isUsable }
     }

@@ -37,6 +37,8 @@ struct FileLedgerTests {
       ([onDisk(edit, rejection: "no interface")], "although a reload refuses it", "a reload refuses"),
       ([onDisk(edit, node: nil)], "would fail, because it no longer names", "would not start again"),
       ([.examined(.invalid, begin: at(0))], "would fail, because it is invalid", "would not start again"),
+      ([.examined(.unknown, begin: at(0))], nil, "could not read"),
+      ([onDisk(edit), .examined(.unknown, begin: at(0))], "would apply it untried", nil),
       ([refusal, .examined(.unchanged, begin: at(0))], nil, nil),
     ]
     for row in rows {
@@ -48,7 +50,7 @@ struct FileLedgerTests {
     }
   }
 
-  @Test("A refusal outlasts a rollout and its rollback, and ends when its file is applied")
+  @Test("A refusal outlasts a rollout and its rollback, and rests while its file is in effect")
   func rollback() throws {
     let edit = try Self.file(39, 77)
     var ledger = try ledger(after: [
@@ -58,6 +60,8 @@ struct FileLedgerTests {
     #expect(ledger.restartOutlook == .appliesRefusedFile && ledger.addressesInUse == [ip(77)])
     ledger.handle(.applied(edit, withholding: []), at: at(1))
     #expect(ledger.restartOutlook == .same && ledger.addressesInUse == [])
+    for event in [.applied(try Self.file(39, 40), withholding: []), onDisk(edit)] { ledger.handle(event, at: at(2)) }
+    #expect(ledger.restartOutlook == .appliesRefusedFile && ledger.addressesInUse == [ip(77)])
   }
 
   @Test("A rejection ends only with a comparison that has begun after it")
@@ -94,6 +98,8 @@ struct FileLedgerTests {
   func suspect(answers: Bool) throws {
     var ledger = try ledger(after: [.suspected([ip(40)])])
     #expect(ledger.withheld.all == [ip(40)] && ledger.problems.isEmpty && ledger.addressesInUse.isEmpty)
+    ledger.handle(.probed(.init(answered: [], silent: [], unasked: [ip(40)], hasNetwork: true)), at: at(1))
+    #expect(ledger.withheld.suspected == [ip(40)])
     ledger.handle(.probed(.init(answered: answers ? [ip(40)] : [], silent: [], hasNetwork: true)), at: at(1))
     #expect(ledger.withheld.all == (answers ? [ip(40)] : []) && ledger.problems.count == ledger.withheld.all.count)
   }

@@ -95,6 +95,14 @@ struct ReadinessTests {
       $0.loseVLAN(on: ["swarm2"])
       $0.reports["swarm3"]?.age = .seconds(60)
     },
+    Row("it has lost a route that the holder has not had since its boot", []) {
+      $0.reports["swarm2"]?.report.roles[0].routeGaps = [.ipv4: .lasting]
+      $0.local.report.roles[0].unroutedFamilies = [.ipv4]
+    },
+    Row("the holder lacks only the other family's route", [.lostRoute(gap: .lasting)]) {
+      $0.reports["swarm2"]?.report.roles[0].routeGaps = [.ipv4: .lasting]
+      $0.local.report.roles[0].unroutedFamilies = [.ipv6]
+    },
     Row("no concern hides another", [.lostRoute(gap: .lasting), closed, .unprovenRepair]) {
       $0.survey(closedFor: ["swarm1", "swarm3"], probed: ["swarm1", "swarm3"])
       $0.reports["swarm2"]?.report.roles[0].routeGaps = [.ipv4: .lasting]
@@ -125,10 +133,13 @@ struct ReadinessTests {
     #expect(try JSON.decode(AddressSummary.self, from: text.utf8).readiness["swarm2"] == [.lostRoute(gap: .brief)])
   }
 
-  @Test("A failed run and a broken file reach the other nodes")
+  @Test("The facts that are not in the JSON reach the other nodes")
   func wire() {
     var sent = report(priority: 150).report
     sent.roles[0].failedRun = "app"
+    sent.roles[0].unroutedFamilies = [.ipv6]
+    sent.roles[0].areHooksOnlyRetried = true
+    sent.roles[0].reachability = Reachability(result: .unreliable, lossPercent: 30)
     sent.restartObstacle = "vipd.yaml is invalid"
     #expect(sent.received == sent)
   }

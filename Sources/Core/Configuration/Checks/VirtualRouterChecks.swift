@@ -61,7 +61,7 @@ struct VirtualRouterChecks {
 
   private mutating func checkAddressOwner() {
     guard let owner = addressOwner else { return }
-    let restrictsPreemption = router.preemption != .immediate && router.preemption != .standard
+    let restrictsPreemption = router.preemption != .immediate && router.preemption.delay != Preemption.standard.delay
     if restrictsPreemption {
       diagnostics.warn(
         "'preempt' does not apply to '\(owner.name)': a node with priority 255 always takes over", at: yaml["preempt"],

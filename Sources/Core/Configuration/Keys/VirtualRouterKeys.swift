@@ -43,8 +43,8 @@ extension ClusterConfiguration.VirtualRouterEntry {
       Key(
         "preempt", \.settings.preemption, preemptionFormat.or(Preemption.keys),
         example: "{after: 30s}",
-        "When a node with a higher priority takes over from a healthy holder. Default: when it has been healthy for 10 s, which is "
-          + "`{after: 10s}`. `true`: immediately. `false`: never. Repeated failures make a node wait longer. "
+        "When a node with a higher priority takes over from a healthy holder. Default: when it has been healthy for 10 s, or for 30 s "
+          + "after a `swarm` check has recovered. `true`: immediately. `false`: never. Repeated failures make a node wait longer. "
           + "An unhealthy holder is replaced regardless, unless the failed check's weight is too small."),
       Key(
         "version", \.settings.version, .words(["3": .v3, "2": .v2]), example: "3",
@@ -201,7 +201,7 @@ extension Preemption {
       ) { node, preemption in
         preemption = .after(try Format.duration(.zero ... .seconds(86_400)).read(node))
       } write: { preemption, _ in
-        if case .after(let delay) = preemption { delay.written } else { nil }
+        preemption == .immediate || preemption == .never ? nil : preemption.delay.written
       }
     ])
 }

@@ -31,6 +31,12 @@ public struct HostInterfaces: Sendable {
     return host != interfaces
   }
 
+  /// The interfaces that are up in this view, and not in the kernel's latest report.
+  func cardsThatGoDown(in new: [NetworkInterface]) -> [NetworkInterface] {
+    let up: Set<Int> = Set(new.filter(\.isUp).map(\.index))
+    return interfaces.filter { $0.isUp && !up.contains($0.index) }
+  }
+
   /// The name of another interface on which an admin has put this address.
   public func foreignCopy(of address: IPAddress, besides index: Int) -> String? {
     present.foreignCopy(of: address, besides: index)

@@ -18,7 +18,7 @@ public struct RetiredAddressWatch: Sendable {
 
   /// Returns the addresses that another host may have now.
   public mutating func takeSuspects(in node: Node, at now: Instant) -> Set<IPAddress> {
-    unexamined = unexamined.filter { node.routers[$0]?.isActive == false }
+    unexamined = unexamined.filter { node.routers[$0] != nil }
     let livePeers: [String] = node.members.filter { $0.isAlive(at: now) }.map(\.node)
     guard !livePeers.isEmpty else { return [] }
     let knowsAllRouters: Bool = now - (firstHello ?? now) >= Self.timeForAllHellos
@@ -27,7 +27,11 @@ public struct RetiredAddressWatch: Sendable {
     var suspects: Set<IPAddress> = []
     for router in node.routers where unexamined.contains(router.vrid) {
       let own: [IPAddress] = router.configuration.addresses.map(\.ip).filter { !$0.isLinkLocal }
-      if let holder = router.members.states.first(where: { $0.isActive && $0.isAlive(at: now) }) {
+      let holder: MemberState? = router.members.states.first { $0.isActive && $0.isAlive(at: now) }
+      if router.isActive {
+        // A node that has booted behind a blocked switch port is about to yield.
+        guard knowsAllRouters, holder == nil else { continue }
+      } else if let holder {
         // A full list may be cut off.
         let held: [AddressDigest] = holder.report.addresses
         if held.count < Hello.RouterReport.maxAddresses {

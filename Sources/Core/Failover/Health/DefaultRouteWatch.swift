@@ -7,17 +7,26 @@ import NetworkTypes
 import Peers
 import RouterTypes
 
-/// Remembers on which uplinks the host has had a default route since its boot, and which of those routes are gone.
-struct DefaultRouteWatch: Sendable {
+/// Remembers on which uplinks the host has had a default route of its own since its boot, and which of those are gone.
+///
+/// A hook or a routing daemon may give only the holder a route. So a route is the host's own once a standby has had it.
+public struct DefaultRouteWatch: Sendable {
   private(set) var known: Set<Uplink>
   private(set) var gaps: [Uplink: RouteGap]
   /// When a lookup must show whether a brief gap has become a lasting one.
   private(set) var deadline: Instant?
+  /// When the latest lookup that is over has begun.
+  public private(set) var evidenceBegin: Instant?
+  /// The uplinks without a route at that lookup, even if they have never had one.
+  private var unrouted: Set<Uplink> = []
   /// No entry while the link is down, so that the route gets the same time to return after it as in any other gap.
   private var missingSince: [Uplink: Instant] = [:]
   private var lastLookup: Instant?
+  private var lastHeld: Instant?
+  /// Whether a standby's hooks have ended since the kernel's last answer.
+  private var haveHooksEnded: Bool = false
 
-  /// Lookups follow the kernel's notifications. This is for the changes that it does not announce.
+  /// Lookups follow the kernel's notifications, and commands. This is for the changes that the kernel does not announce.
   private static let lookupInterval: Duration = .seconds(30)
 
   /// - Parameter known: what an earlier vipd has learned. These routes count as gone until the first lookup.
@@ -26,9 +35,23 @@ struct DefaultRouteWatch: Sendable {
     gaps = Dictionary(uniqueKeysWithValues: known.map { ($0, .brief) })
   }
 
-  func isLookupDue(at now: Instant) -> Bool {
+  /// The families in which the host has no default route for a virtual router's addresses.
+  public func unroutedFamilies(of router: RouterController) -> Set<IPFamily> {
+    Set(router.inputs.uplinks.map(\.uplink).filter(unrouted.contains).map(\.family))
+  }
+
+  /// Notes whether this node holds an address, and returns whether a lookup is due.
+  mutating func tick(_ routers: Routers, on host: HostInterfaces, at now: Instant) -> Bool {
+    noteRole(routers, on: host, at: now)
     guard let lastLookup else { return true }
     return now - lastLookup >= Self.lookupInterval
+  }
+
+  /// A lookup must follow, which shows whether the hooks have deleted a route.
+  mutating func recordEndOfStandbyHooks() { haveHooksEnded = true }
+
+  private mutating func noteRole(_ routers: Routers, on host: HostInterfaces, at now: Instant) {
+    if routers.indices.contains(where: { routers[$0].isActive }) || !host.present.ours.isEmpty { lastHeld = now }
   }
 
   /// Asks the kernel for the routes. A lost link or address may have taken its route along, so that counts as a gap at once.
@@ -47,22 +70,24 @@ struct DefaultRouteWatch: Sendable {
       gaps[uplink] = .brief
       missingSince[uplink] = nil
     }
-    if !queries.isEmpty { outbox.add(.kernel(.lookUpRoutes(queries))) }
+    if queries.isEmpty { evidenceBegin = now } else { outbox.add(.kernel(.lookUpRoutes(queries))) }
   }
 
-  /// Takes the kernel's answers. vipd's own `routes`, and some hooks, give only the holder a default route. Such a route
-  /// is not the host's.
+  /// Takes the kernel's answers. A route that vipd's own `routes` replace, or that a standby's hook deletes, is forgotten.
   mutating func record(_ routes: [Uplink: DefaultRoute], for routers: Routers, on host: HostInterfaces, at now: Instant)
   {
+    evidenceBegin = lastLookup
+    unrouted = Set(routes.filter { $0.value == .missing }.keys)
+    noteRole(routers, on: host, at: now)
+    let isStandby: Bool = lastHeld.map { now - $0 >= PeerTiming.gracePeriod } ?? true
     let destinations: [InterfaceAddress] = routers.configurations.flatMap(\.routes).map(\.destination)
-    let withHooks: [Int] = routers.indices.filter { routers[$0].configuration.hookTimeout != nil }
-    let mayHookAdd: Bool = withHooks.contains { routers[$0].isActive }
-    let mayHookDelete: Bool = withHooks.contains { routers[$0].isBecomingStandby(at: now) }
+    let mayHookDelete: Bool = haveHooksEnded || routers.indices.contains { routers[$0].runsStandbyHooks }
+    haveHooksEnded = false
 
     for (uplink, route) in routes {
       guard let interface = uplink.liveInterface(on: host) else { continue }
       let isManaged: Bool = destinations.contains { $0.family == uplink.family && $0.prefixLength <= 1 }
-      if route == .via(interface: interface.index), !mayHookAdd { known.insert(uplink) }
+      if route == .via(interface: interface.index), isStandby { known.insert(uplink) }
       let isNewLoss: Bool = route == .missing && gaps[uplink] == nil
       let isDeletedByHook: Bool = isNewLoss && mayHookDelete
       if isManaged || isDeletedByHook { known.remove(uplink) }
@@ -90,10 +115,7 @@ extension Uplink {
 }
 
 extension RouterController {
-  fileprivate func isBecomingStandby(at now: Instant) -> Bool {
-    guard !isActive else { return false }
-    return now - roleHistory.since < PeerTiming.gracePeriod || hooks.progress?.isRunning == true
-  }
+  var runsStandbyHooks: Bool { !isActive && configuration.hookTimeout != nil && hooks.progress?.isRunning != false }
 }
 
 extension RouterInputs {

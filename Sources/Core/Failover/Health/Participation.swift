@@ -36,6 +36,10 @@ public struct Participation: Sendable {
   /// Whether this closed standby has been unreachable as the holder too. Its demotion then no longer rests.
   private var isClosureConfirmed: Bool = false
   private var pin: Pin?
+  /// Whether a `swarm` check fails. This node then does not fail back, even if that check fails on the holder too: a manager
+  /// that returns can make the others lose their leader, and rejoins long after them.
+  public private(set) var isOutsideSwarm: Bool = false
+  private var rejoinedAt: Instant?
   private var grace = TakeoverGrace()
 
   /// `vipctl move` gives this node priority 254, so that no other VRRP router takes the addresses back.
@@ -160,7 +164,7 @@ public struct Participation: Sendable {
     // If this node and the holder are both demoted, ignore `preempt: never`. It could otherwise leave the addresses on
     // the worse of the two.
     let mayPreempt = configuration.preemption != .never || situation.sharesDemotionWithHolder
-    guard mayPreempt, situation.mayFailBack, !isRepairUnproven else { return .never }
+    guard mayPreempt, situation.mayFailBack, !isRepairUnproven, !isOutsideSwarm else { return .never }
     let mustWait = isDamped(at: now) || !node.hasChecked(configuration) || situation.awaitsHolderOnOwnNetwork
     return mustWait ? .later : .atOnce
   }
@@ -179,7 +183,13 @@ public struct Participation: Sendable {
       if situation.blocker?.isNetworkFault == true || situation.lacksFamily { down.insert(FlapDamping.link) }
       damping.record(down: down, isPlanned: node.isInMaintenance(for: configuration), at: now)
     }
+    let wasOutsideSwarm: Bool = isOutsideSwarm
+    isOutsideSwarm = node.failedTrackers(of: configuration).contains { node.trackers[$0]?.isAboutSwarm == true }
+    if wasOutsideSwarm, !isOutsideSwarm { rejoinedAt = now }
     dampingEnd = damping.end(firstStep: configuration.preemption.delay)
+    if configuration.preemption == .standard, let rejoinedAt, let end = dampingEnd {
+      dampingEnd = max(end, rejoinedAt + Preemption.rejoinDelay)
+    }
   }
 
   /// Updates the port probation. When it ends on a standby, the failback delay restarts, because the node has only been

@@ -62,12 +62,13 @@ public struct CommandChecks {
     return nil
   }
 
-  /// The virtual addresses that clients may use: this node has seen a member hold them, or a plain peer advertises.
+  /// The virtual addresses that clients may use: this node has seen a member hold them, or the holder advertises them.
   public var addressesInService: Set<IPAddress> {
-    let withPlainHolder: [RouterController] = node.routers.filter { router in
-      router.advertisingHolder(at: now) != nil && !router.members.states.contains(where: \.isActive)
+    let advertised: [IPAddress] = node.routers.flatMap { router -> [IPAddress] in
+      guard let holder = router.advertisingHolder(at: now) else { return [] }
+      return router.advertiser.sender(at: holder.address)?.heard?.advertisement.addresses ?? []
     }
-    return node.newAddresses.held.union(withPlainHolder.flatMap(\.configuration.addresses).map(\.ip))
+    return node.newAddresses.held.union(advertised)
   }
 
   // MARK: drain

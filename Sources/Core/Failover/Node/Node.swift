@@ -22,7 +22,7 @@ public struct Node: Sendable {
   public private(set) var newAddresses: NewAddresses
   private(set) var leases = Leases()
   private var networks = NetworkWatch()
-  private var routes: DefaultRouteWatch
+  public private(set) var routes: DefaultRouteWatch
   private var hellos = HelloSchedule()
   private var persistence: Persistence
   private var outbox = Outbox()
@@ -72,6 +72,7 @@ public struct Node: Sendable {
     case .defaultRoutes(let answers):
       routes.record(answers, for: routers, on: host, at: now)
       publishRouteGaps(at: now)
+    case .recheckRoutes: lookUpRoutes(at: now)
     case .interfaces(let interfaces): updateInterfaces(interfaces, at: now)
 
     case .tracker(let name, let result):
@@ -110,7 +111,7 @@ public struct Node: Sendable {
 
     case .confirmed(let report): receive(report, at: now)
     case .hooks(let vrid, let progress):
-      if let index = routers.index(of: vrid) { pass(.hooks(progress), to: index, at: now) }
+      if let index = routers.index(of: vrid) { record(progress, ofHooksOf: index, at: now) }
       updateTakeoverScripts(at: now)
     case .notJoined(let failures):
       let hasChanged = reception.recordJoined(except: failures, at: now)
@@ -187,7 +188,14 @@ public struct Node: Sendable {
   }
 
   private mutating func updateInterfaces(_ interfaces: [NetworkInterface], at now: Instant) {
+    let lostCards: [NetworkInterface] = host.cardsThatGoDown(in: interfaces)
     if host.update(to: interfaces) { rebindRouters(at: now) }
+    for index in routers.indices where routers[index].isActive {
+      let addresses: [IPAddress] = routers[index].configuration.addresses.map(\.ip).filter { $0.family == .ipv4 }
+      let isInNetwork: Bool = lostCards.contains { card in addresses.contains { card.hostAddress(covering: $0) != nil }
+      }
+      if isInNetwork { pass(.otherCardDown, to: index, at: now) }
+    }
     recheckAddresses(at: now)
   }
 
@@ -318,6 +326,14 @@ public struct Node: Sendable {
 
   private mutating func updateNodeEnvironment(at now: Instant) {
     for index in routers.indices { pass(.nodeEnvironment(nodeEnvironment(of: index)), to: index, at: now) }
+  }
+
+  private mutating func record(_ progress: HookProgress, ofHooksOf index: Int, at now: Instant) {
+    let wereRunning: Bool = routers[index].runsStandbyHooks
+    pass(.hooks(progress), to: index, at: now)
+    guard wereRunning, !routers[index].runsStandbyHooks else { return }
+    routes.recordEndOfStandbyHooks()
+    lookUpRoutes(at: now)
   }
 
   private mutating func updateTakeoverScripts(at now: Instant) {
@@ -522,7 +538,7 @@ public struct Node: Sendable {
     let arePeersNew = persistence.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
     if networks.needsCounters(at: now) { outbox.add(.kernel(.countTraffic)) }
     if newAddresses.update(routers, on: host, &outbox, at: now) { persistence.remember(newAddresses) }
-    if routes.isLookupDue(at: now) { lookUpRoutes(at: now) }
+    if routes.tick(routers, on: host, at: now) { lookUpRoutes(at: now) }
     if arePeersNew { updateNodeEnvironment(at: now) }
     for index in routers.indices { pass(.tick(members), to: index, at: now) }
   }

@@ -66,6 +66,8 @@ public struct TrackerResult: Sendable, Hashable {
   public var detail: String?
   /// The latest run of a polled check; nil for the kinds that watch a process, a container, a file, or a link.
   public var poll: Poll?
+  /// Whether the check asks if this host is a working manager of a Swarm.
+  public var isAboutSwarm: Bool = false
 
   /// What a check has found out about a Swarm's quorum.
   public enum Quorum: Sendable { case certain, doubtful }

@@ -20,6 +20,8 @@ public enum NodeEvent: Sendable {
   case traffic([Int: UInt64])
   /// The answer to ``KernelDirective/lookUpRoutes(_:)``.
   case defaultRoutes([Uplink: DefaultRoute])
+  /// A command needs a new lookup, because the kernel does not announce each change of a route.
+  case recheckRoutes
   /// Another host's ARP message or neighbor advertisement about a watched address.
   case frame(ReceivedFrame)
   case envelope(ReceivedEnvelope)

@@ -225,7 +225,9 @@ public struct HandoverGate {
     }
     if state.report.lacksFamily, !router.lacksFamily { return "\(name) lacks an address family" }
     if state.report.fitness.isOnlyDemoted { return "\(name) is demoted" }
-    return state.report.fitness.isHealthy ? nil : "\(name) is drained or unhealthy"
+    guard !state.report.fitness.isHealthy else { return nil }
+    for case .unfit(let reported) in readiness[router.vrid]?[name] ?? [] { return "\(name) is not ready: \(reported)" }
+    return "\(name) is drained or unhealthy"
   }
 
   private func reasonOfUnfitPeers(_ finding: String, in router: RouterController, forceAdvice: String?) -> Reason {

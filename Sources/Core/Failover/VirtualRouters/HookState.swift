@@ -18,6 +18,8 @@ public struct HookState: Sendable {
 
   /// Whether this node is Active, and a hook has not succeeded yet.
   public var areUnfinished: Bool { role == .active && progress?.isDone == false }
+  /// Whether each of those hooks has had its first attempt.
+  public var areOnlyRetried: Bool { areUnfinished && progress?.isRunning == false }
 
   // MARK: The target role
 

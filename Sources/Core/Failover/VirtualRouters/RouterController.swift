@@ -83,7 +83,7 @@ extension RouterController {
     case .deadline:
       for timer in Timer.allCases where deadline(of: timer, at: now).isDue(at: now) { expire(timer, &outbox, at: now) }
       return .timer(silenceWatch.takeoverPermission(in: election, at: now))
-    case .wakeUp, .addressConflict, .portForwards: break
+    case .wakeUp, .addressConflict, .portForwards, .otherCardDown: break
     case .tick(let all):
       inputs.members.refresh(for: inputs.configuration, at: now)
       reporter.logOneWayLinks(oneWayLinks(among: all, at: now), inputs, &outbox, at: now)
@@ -325,7 +325,7 @@ extension RouterController {
     case .addressConflict:
       reportContest(&outbox, at: now)
       if heldAddresses.takeAnnouncementAgainstConflict(at: now) { announce(&outbox) }
-    case .portForwards: heldAddresses.recordLostAnnouncements()
+    case .portForwards, .otherCardDown: heldAddresses.recordLostAnnouncements()
     case .setup(let setup, _) where setup.bindingChange == .hardwareAddress: announce(&outbox)
     case .setup(let setup, _) where setup.bindingChange == .ownAddressReturned:
       reporter.logReturnOfOwnAddress(inputs, &outbox)

@@ -39,6 +39,8 @@ enum RouterEvent {
   /// The first packet has arrived on a returned interface that has addresses, but not VRRP. Until now, its switch port
   /// may have dropped the announcements. VRRP's interface needs no such event, because the election repeats them there.
   case portForwards
+  /// Another card in the addresses' network has gone down. Linux answers ARP on all cards, so clients may be using it.
+  case otherCardDown
 
   // MARK: This host
 

@@ -989,7 +989,6 @@ public nonisolated struct WireStatus: @unchecked Sendable {
     /// Clears the value of `reachability`. Subsequent reads from it will return its default value.
     public mutating func clearReachability() {_uniqueStorage()._reachability = nil}
 
-    /// Always sent, because version 0.12 takes its absence for an older version.
     public var isDemoted: Bool {
       get {_storage._isDemoted ?? false}
       set {_uniqueStorage()._isDemoted = newValue}
@@ -1039,6 +1038,23 @@ public nonisolated struct WireStatus: @unchecked Sendable {
       set {_uniqueStorage()._failedRun = newValue}
     }
 
+    /// From a holder: whether its only unfinished hooks are being retried.
+    public var hooksAreOnlyRetried: Bool {
+      get {_storage._hooksAreOnlyRetried}
+      set {_uniqueStorage()._hooksAreOnlyRetried = newValue}
+    }
+
+    /// Whether the node has no default route for the addresses of this family, even if it has never had one.
+    public var lacksIpv4Route: Bool {
+      get {_storage._lacksIpv4Route}
+      set {_uniqueStorage()._lacksIpv4Route = newValue}
+    }
+
+    public var lacksIpv6Route: Bool {
+      get {_storage._lacksIpv6Route}
+      set {_uniqueStorage()._lacksIpv6Route = newValue}
+    }
+
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
     public init() {}
@@ -1084,6 +1100,9 @@ public nonisolated struct WireStatus: @unchecked Sendable {
     public var hasPortSurvey: Bool {self._portSurvey != nil}
     /// Clears the value of `portSurvey`. Subsequent reads from it will return its default value.
     public mutating func clearPortSurvey() {self._portSurvey = nil}
+
+    /// The share of failed attempts, while many fail between successful ones.
+    public var lossPercent: UInt32 = 0
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
@@ -2340,7 +2359,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0\u{3}is_repair_unproven\0\u{3}ipv4_route_gap\0\u{3}ipv6_route_gap\0\u{3}new_addresses\0\u{3}failed_run\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0\u{3}is_repair_unproven\0\u{3}ipv4_route_gap\0\u{3}ipv6_route_gap\0\u{3}new_addresses\0\u{3}failed_run\0\u{3}hooks_are_only_retried\0\u{3}lacks_ipv4_route\0\u{3}lacks_ipv6_route\0")
 
   fileprivate class _StorageClass {
     var _virtualRouter: String = String()
@@ -2363,6 +2382,9 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _ipv6RouteGap: WireStatus.RouteGap = .closed
     var _newAddresses: [UInt32] = []
     var _failedRun: String = String()
+    var _hooksAreOnlyRetried: Bool = false
+    var _lacksIpv4Route: Bool = false
+    var _lacksIpv6Route: Bool = false
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2393,6 +2415,9 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _ipv6RouteGap = source._ipv6RouteGap
       _newAddresses = source._newAddresses
       _failedRun = source._failedRun
+      _hooksAreOnlyRetried = source._hooksAreOnlyRetried
+      _lacksIpv4Route = source._lacksIpv4Route
+      _lacksIpv6Route = source._lacksIpv6Route
     }
   }
 
@@ -2431,6 +2456,9 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 18: try { try decoder.decodeSingularEnumField(value: &_storage._ipv6RouteGap) }()
         case 19: try { try decoder.decodeRepeatedUInt32Field(value: &_storage._newAddresses) }()
         case 20: try { try decoder.decodeSingularStringField(value: &_storage._failedRun) }()
+        case 21: try { try decoder.decodeSingularBoolField(value: &_storage._hooksAreOnlyRetried) }()
+        case 22: try { try decoder.decodeSingularBoolField(value: &_storage._lacksIpv4Route) }()
+        case 23: try { try decoder.decodeSingularBoolField(value: &_storage._lacksIpv6Route) }()
         default: break
         }
       }
@@ -2503,6 +2531,15 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if !_storage._failedRun.isEmpty {
         try visitor.visitSingularStringField(value: _storage._failedRun, fieldNumber: 20)
       }
+      if _storage._hooksAreOnlyRetried != false {
+        try visitor.visitSingularBoolField(value: _storage._hooksAreOnlyRetried, fieldNumber: 21)
+      }
+      if _storage._lacksIpv4Route != false {
+        try visitor.visitSingularBoolField(value: _storage._lacksIpv4Route, fieldNumber: 22)
+      }
+      if _storage._lacksIpv6Route != false {
+        try visitor.visitSingularBoolField(value: _storage._lacksIpv6Route, fieldNumber: 23)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2532,6 +2569,9 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._ipv6RouteGap != rhs_storage._ipv6RouteGap {return false}
         if _storage._newAddresses != rhs_storage._newAddresses {return false}
         if _storage._failedRun != rhs_storage._failedRun {return false}
+        if _storage._hooksAreOnlyRetried != rhs_storage._hooksAreOnlyRetried {return false}
+        if _storage._lacksIpv4Route != rhs_storage._lacksIpv4Route {return false}
+        if _storage._lacksIpv6Route != rhs_storage._lacksIpv6Route {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -2543,7 +2583,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
 
 nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Reachability"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0\u{3}cross_check\0\u{3}failed_addresses\0\u{3}port_survey\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{1}result\0\u{1}detail\0\u{3}has_succeeded\0\u{3}outage_began\0\u{3}cross_check\0\u{3}failed_addresses\0\u{3}port_survey\0\u{3}loss_percent\0")
 
   public mutating func decodeMessage<D: SwiftProtobuf.Decoder>(decoder: inout D) throws {
     while let fieldNumber = try decoder.nextFieldNumber() {
@@ -2558,6 +2598,7 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
       case 5: try { try decoder.decodeSingularMessageField(value: &self._crossCheck) }()
       case 6: try { try decoder.decodeRepeatedStringField(value: &self.failedAddresses) }()
       case 7: try { try decoder.decodeSingularMessageField(value: &self._portSurvey) }()
+      case 8: try { try decoder.decodeSingularUInt32Field(value: &self.lossPercent) }()
       default: break
       }
     }
@@ -2589,6 +2630,9 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     try { if let v = self._portSurvey {
       try visitor.visitSingularMessageField(value: v, fieldNumber: 7)
     } }()
+    if self.lossPercent != 0 {
+      try visitor.visitSingularUInt32Field(value: self.lossPercent, fieldNumber: 8)
+    }
     try unknownFields.traverse(visitor: &visitor)
   }
 
@@ -2600,6 +2644,7 @@ nonisolated extension WireStatus.Reachability: SwiftProtobuf.Message, SwiftProto
     if lhs._crossCheck != rhs._crossCheck {return false}
     if lhs.failedAddresses != rhs.failedAddresses {return false}
     if lhs._portSurvey != rhs._portSurvey {return false}
+    if lhs.lossPercent != rhs.lossPercent {return false}
     if lhs.unknownFields != rhs.unknownFields {return false}
     return true
   }
@@ -3083,4 +3128,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 53ca652da60c226031399d814d5cb1c21636a6f70184824ae4ad8c3cf786e046  peers.proto
+// SHA-256: 4a76cd1dee7ae63f793b3a4e0c60f31af6ae7eeaac6bef5b93201c0d755b89fe  peers.proto

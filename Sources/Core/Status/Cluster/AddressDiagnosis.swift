@@ -40,12 +40,16 @@ struct AddressDiagnosis {
 
   /// A wrong check fails on a working holder too, so only `verify` shows when that holder stops serving clients.
   private func outage(ofUnhealthy holder: String) -> Problem? {
-    guard let view = location.outsideView, view.state == .unreachable else { return nil }
+    guard let view = location.outsideView, view.state == .unreachable || view.loss != nil else { return nil }
     return view.problem(of: location, on: holder)
   }
 
   private func failedVerification(of holder: String) -> Problem? {
     guard var problem = location.outsideView?.problem(of: location, on: holder) else { return nil }
+    if location.outsideView?.loss != nil {
+      problem.fix.advice = advice(forLossy: holder)
+      return problem
+    }
     let withheld = withheldDemotion
     if let withheld { problem.text += "; `failover` does not act, because \(withheld.reason)" }
     if withheld?.hasBetterStandby == false {
@@ -76,6 +80,14 @@ struct AddressDiagnosis {
     guard let escape = commands(toLeave: holder) else { return repair }
     // A standby whose own network is broken cannot reach a good holder either.
     return "\(repair); if clients get no answer either, \(escape)"
+  }
+
+  /// An overload looks the same, and would follow the address. So the admin decides.
+  private func advice(forLossy holder: String) -> String {
+    let repair: String = "check the network card, the switch port, and the load of \(holder)"
+    guard let escape = commands(toLeave: holder) else { return repair }
+    return
+      "\(repair); if `ping` from a client to \(holder) loses packets too, and \(holder) is not overloaded, \(escape)"
   }
 
   /// How to move the addresses to a better node; nil if there is none.

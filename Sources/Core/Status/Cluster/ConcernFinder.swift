@@ -53,13 +53,14 @@ struct ConcernFinder {
     return concerns
   }
 
-  /// The gap in a node's default routes, unless the node at the other end of a move has had that gap for as long.
+  /// The gap in a node's default routes, unless the node at the other end of a move is no better: it has had that gap for as
+  /// long, or has had no route since its boot.
   private func routeGap(of member: ReportedRole) -> RouteGap? {
     guard !member.role.routeGaps.isEmpty else { return nil }
     let counterpart: String? = member.node == holder ? election.successor : holder
-    let theirs: [IPFamily: RouteGap] = members.first { $0.node == counterpart }?.role.routeGaps ?? [:]
+    let theirs: NodeReport.Role? = members.first { $0.node == counterpart }?.role
     let longer: [IPFamily: RouteGap] = member.role.routeGaps.filter { family, gap in
-      guard let theirGap = theirs[family] else { return true }
+      guard let theirGap = theirs?.routeGaps[family] else { return theirs?.unroutedFamilies.contains(family) != true }
       return theirGap < gap
     }
     return longer.values.max()

@@ -57,7 +57,6 @@ extension ClusterReports {
     evidence.isAddressOwner = holder.role.effectivePriority == Priority.addressOwner.rawValue
     evidence.followsPrimary = election.followsPrimary
     evidence.hasFailedCheck = holder.role.checks == .failing
-    evidence.areHooksUnfinished = election.areHooksUnfinished
     for member in reportedRoles(of: election.name) {
       // While a change of the addresses is rolled out, a standby may try an address that the holder does not have.
       let hasSameAddresses = Set(member.role.addresses) == Set(holder.role.addresses)
@@ -76,6 +75,9 @@ extension ClusterReports {
         evidence.openNodes.formUnion(outageSurvey.openNodes)
       }
     }
+    // A failed request to a cloud explains a silent virtual address, but not a closed port on the holder's own address.
+    let isRetryUnrelated: Bool = holder.role.areHooksOnlyRetried && !evidence.openNodes.contains(holder.node)
+    evidence.areHooksUnfinished = election.areHooksUnfinished && !isRetryUnrelated
     return evidence
   }
 

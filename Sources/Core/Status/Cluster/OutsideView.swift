@@ -17,9 +17,25 @@ public struct OutsideView: Codable, Sendable, Hashable {
   public var nodes: [String: Reachability]
   /// Whether any node has ever reached the addresses.
   public var hasSucceeded: Bool
+  /// Nil unless every observer loses a large share of its attempts at the present holder.
+  var loss: Loss?
+
+  /// A loss of packets that no observer contradicts.
+  struct Loss: Codable, Sendable, Hashable {
+    /// The smallest share that an observer has lost.
+    let percent: Int
+    let observers: [String]
+
+    init?(seenBy nodes: [String: Reachability]) {
+      let results: [String: Reachability] = nodes.filter { $0.value.result != .unknown }
+      guard let least = results.values.map({ $0.lossPercent ?? 0 }).min(), least > 0 else { return nil }
+      percent = least
+      observers = results.keys.sorted()
+    }
+  }
 
   enum CodingKeys: String, CodingKey {
-    case nodes
+    case nodes, loss
     case hasSucceeded = "has_succeeded"
   }
 
@@ -69,14 +85,20 @@ public struct OutsideView: Codable, Sendable, Hashable {
     state == .unreachable && nodes.values.filter(\.isFailure).allSatisfy { $0.outageSurvey != nil }
   }
 
-  /// Returns a problem if attempts fail, or if no node has ever been able to make one.
+  /// Returns a problem if attempts fail.
   func problem(of location: AddressSummary, on holder: String) -> Problem? {
-    guard state?.isFailure == true || wasNeverPossible else { return nil }
+    guard state?.isFailure == true || loss != nil else { return nil }
     var location = location
     location.addresses = affectedAddresses(among: location.addresses)
     let holderClause = location.checks == .passing ? "\(holder) holds it and its checks pass" : "\(holder) holds it"
     guard hasSucceeded else {
       return location.problem(.neverReached, .warning, "\(holderClause), but `verify` has never succeeded: \(sentence)")
+    }
+    if let loss {
+      var text: String =
+        "\(holderClause), but about \(loss.percent) % of the probes from \(loss.observers.inWords) fail"
+      if loss.observers.count == 1 { text += "; either node may be at fault" }
+      return location.problem(.partlyReachable, .critical, text)
     }
     guard state == .unreachable else {
       let doubt = reachers.isEmpty ? sentence : "the other nodes disagree: \(sentence)"

@@ -31,6 +31,8 @@ public struct FileLedger: Sendable {
     case invalid
     /// Files must be restored. That comes before any edit, because a reload would fail.
     case unreadable([Problem])
+    /// The cluster file could not be read in time.
+    case unknown
   }
 
   public enum Event: Sendable {
@@ -54,6 +56,7 @@ public struct FileLedger: Sendable {
     case failsOnInvalidFile
     case failsWithoutNode
     case lacksFiles([Problem])
+    case unknown
   }
 
   private struct Refusal {
@@ -67,6 +70,7 @@ public struct FileLedger: Sendable {
   private var disk: DiskState = .unchanged
   /// The files that their last trial has refused, the oldest first.
   private var refusals: [Refusal] = []
+  private var inEffect: Set<IPAddress>
   private let path: String
 
   /// The ledger at the start of vipd.
@@ -74,31 +78,29 @@ public struct FileLedger: Sendable {
   /// - Parameter saved: the ``addressesInUse`` of the previous vipd.
   public init(path: String, inEffect file: ClusterConfiguration, saved: Set<IPAddress>) {
     self.path = path
+    inEffect = file.virtualAddresses
     withheld = WithheldAddresses(saved.intersection(file.virtualAddresses))
   }
 
   public mutating func handle(_ event: Event, at now: Instant) {
     switch event {
     case .examined(let state, let begin):
-      disk = state
+      if state != .unknown || disk == .unchanged { disk = state }
       if state == .unchanged, withheld.all.isEmpty, lastRejection?.time ?? now <= begin { lastRejection = nil }
     case .tried(let file, let isRefused, let inUse):
-      forgetRefusal(of: file)
+      refusals.removeAll { $0.file == file }
+      forgetUse(of: file.virtualAddresses)
       if isRefused { refusals = refusals.suffix(Self.maxRefusals - 1) + [Refusal(file: file, inUse: inUse)] }
     case .rejected(let reason): lastRejection = (reason, now)
     case .applied(let file, let addresses):
-      forgetRefusal(of: file)
+      // The refusal of a forced file stays, because a rollback may leave that file on disk.
+      inEffect = file.virtualAddresses
       disk = .unchanged
       lastRejection = nil
       withheld = WithheldAddresses(addresses)
     case .suspected(let addresses): withheld.suspect(addresses)
     case .probed(let probe): forgetUse(of: withheld.record(probe, at: now))
     }
-  }
-
-  private mutating func forgetRefusal(of file: ClusterConfiguration) {
-    refusals.removeAll { $0.file == file }
-    forgetUse(of: file.virtualAddresses)
   }
 
   private mutating func forgetUse(of addresses: Set<IPAddress>) {
@@ -110,11 +112,14 @@ public struct FileLedger: Sendable {
   public var rejection: String? { lastRejection?.reason }
 
   /// The addresses that were last seen on another host. The next vipd must leave them out, so they are saved.
-  public var addressesInUse: Set<IPAddress> { withheld.confirmed.union(refusals.flatMap(\.inUse)) }
+  public var addressesInUse: Set<IPAddress> {
+    Set(refusals.flatMap(\.inUse)).subtracting(inEffect).union(withheld.confirmed)
+  }
 
   public var restartOutlook: RestartOutlook {
     switch disk {
     case .unchanged: return .same
+    case .unknown: return .unknown
     case .invalid: return .failsOnInvalidFile
     case .unreadable(let problems): return .lacksFiles(problems)
     case .edited(let edit):
@@ -126,9 +131,10 @@ public struct FileLedger: Sendable {
 
   /// Why this node should not reboot now; nil if nothing is known against it.
   public var restartObstacle: String? {
-    let cure: String = "`vipctl reload --dry-run` shows why; correct the file, or undo the edit"
+    let cure: String = "`vipctl reload --dry-run` on that node shows why; correct the file, or undo the edit"
     switch restartOutlook {
     case .lacksFiles(let problems): return problems.first?.sentence
+    case .unknown: return "vipd could not read \(path) in time (try again)"
     case .failsOnInvalidFile: return "\(path) is invalid, so vipd would not start again (\(cure))"
     case .failsWithoutNode:
       return "\(path) no longer names this node, so vipd would not start again (reload, or undo the edit)"
@@ -156,7 +162,7 @@ public struct FileLedger: Sendable {
   private var problemsOfFiles: [Problem] {
     let effect: String
     switch restartOutlook {
-    case .same: return []
+    case .same, .unknown: return []
     case .lacksFiles(let problems): return problems
     case .appliesUntriedFile: effect = "would apply it untried"
     case .appliesRefusedFile: effect = "would apply it, although a reload refuses it"

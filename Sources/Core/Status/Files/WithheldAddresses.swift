@@ -8,15 +8,17 @@ public struct WithheldAddresses: Sendable {
   /// Without a peer to show that the network works, the silence must outlast a switch port that still blocks.
   private static let minSilenceAlone: Duration = .seconds(60)
 
-  /// The result of asking the network. An address in neither set is on a standby, or could not be probed, as without a
-  /// carrier.
+  /// The result of asking the network. An address in no set is on a standby, or the probe has failed.
   public struct Probe: Sendable {
     let answered: Set<IPAddress>
     let silent: Set<IPAddress>
+    /// The addresses whose network has no carrier.
+    let unasked: Set<IPAddress>
     /// Whether a peer is heard, or none can be.
     let hasNetwork: Bool
 
-    public init(answered: Set<IPAddress>, silent: Set<IPAddress>, hasNetwork: Bool) {
+    public init(answered: Set<IPAddress>, silent: Set<IPAddress>, unasked: Set<IPAddress> = [], hasNetwork: Bool) {
+      self.unasked = unasked
       self.answered = answered
       self.silent = silent
       self.hasNetwork = hasNetwork
@@ -46,7 +48,7 @@ public struct WithheldAddresses: Sendable {
     let free: Set<IPAddress> = Set(
       silences.filter { $0.value.count >= Self.minSilences || now - $0.value.since >= Self.minSilenceAlone }.keys)
     confirmed = confirmed.subtracting(free).union(suspected.intersection(probe.answered))
-    suspected = []
+    suspected.formIntersection(probe.unasked)
     return free
   }
 }

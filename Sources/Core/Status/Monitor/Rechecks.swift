@@ -29,7 +29,7 @@ public struct Rechecks: Sendable {
   /// When the oldest of a node's good results began. Nil while one is missing, or its last run has failed.
   struct Evidence: Sendable {
     var checksBegin: Instant?
-    /// Of `verify`, the port surveys, and the examination of the files.
+    /// Of `verify`, the port surveys, the lookup of the routes, and the examination of the files.
     var probesBegin: Instant?
 
     var begin: Instant? {

@@ -46,6 +46,7 @@ public struct AttemptLog: Sendable {
 
   /// Whether each attempt succeeded, the oldest first.
   private var answers: [Bool] = []
+  private var loss = PacketLoss()
   private var failuresInARow = 0
   /// Whether this node has lacked its link since the last attempt that did not fail.
   private var wasCutOff = false
@@ -125,6 +126,7 @@ public struct AttemptLog: Sendable {
 
   private mutating func forget(because reason: String?) {
     answers = []
+    loss = PacketLoss()
     failuresInARow = 0
     latest = Reachability(detail: reason, hasSucceeded: latest.hasSucceeded)
   }
@@ -132,6 +134,8 @@ public struct AttemptLog: Sendable {
   private mutating func append(isAnswered: Bool, wallClock: Duration) {
     answers = answers.suffix(Self.capacity - 1) + [isAnswered]
     failuresInARow = isAnswered ? 0 : failuresInARow + 1
+    loss.record(isAnswered: isAnswered)
+    latest.lossPercent = loss.percent
     latest.result = result
     latest.detail = latest.isFailure ? lastFailure : nil
     latest.failedAddresses = latest.isFailure ? lastFailedAddresses : nil

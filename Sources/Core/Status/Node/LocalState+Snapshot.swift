@@ -28,7 +28,8 @@ extension StatusSnapshot {
     let ofTrackers: [Instant?] = trackers.filter { $0.up || $0.pending }.map { $0.isFalling ? nil : $0.lastBegin }
     // A reload reads the files itself, and may be the command that waits for this evidence.
     let ofFiles: Instant = isReloading ? now : now - (uptime - filesExaminedAt)
-    let ofProbes: [Instant?] = verifyLogs.values.map { $0.evidenceBegin(at: now) } + [ofFiles]
+    let ofProbes: [Instant?] =
+      verifyLogs.values.map { $0.evidenceBegin(at: now) } + [ofFiles, node.routes.evidenceBegin]
     return Rechecks.Evidence(checksBegin: oldest(ofTrackers), probesBegin: oldest(ofProbes))
   }
 

@@ -82,6 +82,7 @@ extension MessageFormatter {
       return "but the last handover was aborted: \(router.sentence(for: obstacle, of: .member(router.primaryAddress)))"
     case .ineligible: return "but some nodes' cluster files do not name this node yet"
     case .noFailback:
+      if router.participation.isOutsideSwarm { return "but this host is outside the Swarm" }
       if !router.routeGaps.isEmpty { return "but this host has lost its default route" }
       if router.isFailbackWithheld { return "but no repair was seen since its demotion (until `vipctl resume`)" }
       guard configuration.preemption != .never, let node = router.memberThatMissesThisNode(at: now) else {

@@ -113,6 +113,8 @@ extension StatusSnapshot {
       failedRun: failedRun(in: router),
       muteStandbys: router.muteStandbys(among: node.members, at: now),
       routeGaps: router.routeGaps,
+      unroutedFamilies: node.routes.unroutedFamilies(of: router),
+      areHooksOnlyRetried: router.hooks.areOnlyRetried,
       addresses: addresses,
       newAddresses: router.isActive ? [] : addresses.filter { !node.newAddresses.held.contains($0) },
       isInstalled: configuration.addresses.allSatisfy { diagnosis.condition(of: $0, router).isInstalled },

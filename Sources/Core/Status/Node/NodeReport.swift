@@ -59,6 +59,10 @@ public struct NodeReport: Codable, Sendable, Hashable {
     var muteStandbys: [String] = []
     /// The default routes that the node has had for these addresses, and lacks now. Not in the JSON.
     var routeGaps: [IPFamily: RouteGap] = [:]
+    /// The families in which it has no default route for them, whether or not it has ever had one. Not in the JSON.
+    var unroutedFamilies: Set<IPFamily> = []
+    /// On a holder, whether its only unfinished hooks are being retried. Not in the JSON.
+    var areHooksOnlyRetried: Bool = false
     /// The virtual addresses in the node's configuration, without link-local ones.
     public var addresses: [IPAddress]
     /// Those of them that the node has never seen on a holder. Not in the JSON.

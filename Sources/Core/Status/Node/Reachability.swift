@@ -26,6 +26,8 @@ public struct Reachability: Codable, Sendable, Hashable {
   public var failedAddresses: [IPAddress]?
   /// Nil without `failover: true`, or without a recent result.
   public var portSurvey: PortSurvey?
+  /// See ``PacketLoss/percent``.
+  public var lossPercent: Int?
 
   enum CodingKeys: String, CodingKey {
     case result, detail
@@ -35,6 +37,7 @@ public struct Reachability: Codable, Sendable, Hashable {
     case failedAddresses = "failed_addresses"
     case portSurvey = "port_survey"
     case outageBegan = "outage_began"
+    case lossPercent = "loss_percent"
   }
 
   public var isFailure: Bool { result == .unreachable || result == .unreliable }
@@ -43,6 +46,7 @@ public struct Reachability: Codable, Sendable, Hashable {
   var withoutFailure: Reachability {
     var reported = isFailure ? Reachability(hasSucceeded: hasSucceeded, outageSurvey: outageSurvey) : self
     reported.portSurvey = portSurvey?.updated(liveNodes: [])
+    reported.lossPercent = nil
     return reported
   }
 

@@ -126,6 +126,9 @@ extension NodeReport.Role {
     newAddresses = addresses.indices.filter { indexes.contains(UInt32($0)) }.map { addresses[$0] }
     routeGaps[.ipv4] = RouteGap(wire.ipv4RouteGap)
     routeGaps[.ipv6] = RouteGap(wire.ipv6RouteGap)
+    if wire.lacksIpv4Route { unroutedFamilies.insert(.ipv4) }
+    if wire.lacksIpv6Route { unroutedFamilies.insert(.ipv6) }
+    areHooksOnlyRetried = wire.hooksAreOnlyRetried
     isRepairUnproven = wire.isRepairUnproven
     failedRun = wire.failedRun.nonEmpty
   }
@@ -148,6 +151,9 @@ extension NodeReport.Role {
     wire.newAddresses = addresses.indices.filter { new.contains(addresses[$0]) }.map(UInt32.init)
     wire.ipv4RouteGap = routeGaps[.ipv4]?.wire ?? .closed
     wire.ipv6RouteGap = routeGaps[.ipv6]?.wire ?? .closed
+    wire.lacksIpv4Route = unroutedFamilies.contains(.ipv4)
+    wire.lacksIpv6Route = unroutedFamilies.contains(.ipv6)
+    wire.hooksAreOnlyRetried = areHooksOnlyRetried
     wire.addresses = addresses.map(\.description)
     wire.isInstalled = isInstalled
     wire.checks = checks.rawValue
@@ -169,6 +175,7 @@ extension Reachability {
       outageBegan: wire.outageBegan == 0 ? nil : Int(wire.outageBegan),
       outageSurvey: wire.hasCrossCheck ? OutageSurvey(openNodes: wire.crossCheck.openNodes) : nil)
     if !wire.failedAddresses.isEmpty { failedAddresses = wire.failedAddresses.compactMap { IPAddress($0) } }
+    if wire.lossPercent > 0 { lossPercent = Int(min(wire.lossPercent, 100)) }
     if wire.hasPortSurvey {
       portSurvey = PortSurvey(openNodes: wire.portSurvey.openNodes, closedNodes: wire.portSurvey.closedNodes)
         .updated(liveNodes: wire.portSurvey.liveClosedNodes)
@@ -181,6 +188,7 @@ extension Reachability {
     wire.detail = detail ?? ""
     wire.hasSucceeded_p = hasSucceeded
     wire.outageBegan = UInt32(clamping: outageBegan ?? 0)
+    wire.lossPercent = UInt32(clamping: lossPercent ?? 0)
     if let outageSurvey { wire.crossCheck.openNodes = outageSurvey.openNodes }
     wire.failedAddresses = failedAddresses?.map(\.description) ?? []
     if let portSurvey {

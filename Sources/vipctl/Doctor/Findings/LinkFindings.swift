@@ -20,8 +20,10 @@ struct LinkFindings: Sendable {
     // So does the status's finding that this host's IP packets are dropped.
     let isCutOff = status.summary.problems.contains { $0.kind == .noIPContact && $0.fix.host == status.node }
     let cannotSend = outgoingBlock != nil || isCutOff
+    // So does a second card, at which the advertisements arrive.
+    let hasSecondCard: Bool = KernelSettings(context: context).answersARPOnSeveralCards
     let otherLosses = links.filter { link in
-      let isExplained = cannotSend && link.from == status.node
+      let isExplained = (cannotSend && link.from == status.node) || (hasSecondCard && link.to == status.node)
       return !isExplained && !isDroppedHere(link)
     }
     var findings = silentNetworks + combinedFindings(for: otherLosses)

@@ -30,6 +30,7 @@ extension Problem.Kind {
   public static let capabilities: Self = "capabilities"
   public static let nonlocalBind: Self = "ip_nonlocal_bind"
   public static let reversePathFilter: Self = "rp_filter"
+  public static let arpFilter: Self = "arp_filter"
   public static let networkManager: Self = "network_manager"
   public static let foreignVRID: Self = "foreign_vrid"
   public static let peerUnreachable: Self = "peer_unreachable"

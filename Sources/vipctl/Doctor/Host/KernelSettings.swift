@@ -9,7 +9,7 @@ struct KernelSettings {
   let context: DoctorContext
 
   var findings: [Problem] {
-    let interfaces = context.addressInterfaces.map(reversePathFilter)
+    let interfaces = context.addressInterfaces.map(reversePathFilter) + context.addressInterfaces.map(arpFilter)
     return ([nonlocalBind] + interfaces).compactMap(\.self)
   }
 
@@ -58,6 +58,26 @@ struct KernelSettings {
       why: "requests to the virtual address are dropped silently if the response would leave by another interface",
       advice: "if that affects some clients, set net.ipv4.conf.\(interface.sysctlName).rp_filter to 2 (loose)",
       fix: ["ip route"])
+  }
+
+  /// Whether the other nodes may send to another card than the one on which vipd listens.
+  var answersARPOnSeveralCards: Bool { context.vrrpInterfaces.contains { arpFilter($0) != nil } }
+
+  /// By default, Linux answers ARP for each of its addresses on each card.
+  private func arpFilter(_ interface: HostInterface) -> Problem? {
+    let own: [InterfaceAddress] = interface.addresses.filter { $0.family == .ipv4 }
+    let others: [HostInterface] = context.interfaces.filter { other in
+      let isInNetwork: Bool = other.addresses.contains { address in own.contains { address.network(contains: $0.ip) } }
+      let isFiltered: Bool = effective("arp_filter", other) == 1 || [1, 2, 8].contains(effective("arp_ignore", other))
+      return other != interface && other.isUp && other.hasCarrier && !other.isLocalOnly && isInNetwork && !isFiltered
+    }
+    guard !others.isEmpty else { return nil }
+    return Problem(
+      .arpFilter, .warning, interface.name,
+      seen: "its network is on \(others.map(\.name).joined(separator: ", ")) too, and arp_filter is 0",
+      why: "each card answers ARP for all addresses, so clients and advertisements may arrive on the wrong one",
+      advice: "bond the cards; or set arp_filter, and give \(interface.name) the route with the lowest metric",
+      fix: commands(setting: "net.ipv4.conf.all.arp_filter", to: 1))
   }
 
   /// Whether strict reverse path filtering applies to an interface that VRRP uses.

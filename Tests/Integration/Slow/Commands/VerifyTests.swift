@@ -98,7 +98,7 @@ struct VerifyTests {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
       try await cluster.holder(is: "n1")
       try cluster.write(ClusterFile(addresses: ["10.0.10.40/24"]))
-      #expect(try vipctl("reload", on: cluster["n1"]).status.isSuccess)
+      #expect(try vipctl("reload", "--force", on: cluster["n1"]).status.isSuccess)
       for node in ["n1", "n2"] { try await cluster.awaitStatus(on: node, saying: "CRITICAL", "no host has 10.0.10.39") }
     }
   }

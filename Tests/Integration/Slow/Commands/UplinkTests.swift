@@ -1,0 +1,71 @@
+import TestTraits
+import Testbed
+import Testing
+
+@testable import ClusterSupport
+
+/// Hosts with unusual routes or cards.
+@Suite("Uplinks", .secondTier, .runsClusters, .printsDaemonLogs)
+struct UplinkTests {
+  @Test("A drain notices a route that the kernel has deleted without a notification")
+  func silentLoss() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2), daemons: false) { cluster in
+      try cluster["n1"].perform("ip route add default via 10.0.10.1")
+      try cluster["n2"].perform("ip nexthop add id 7 via 10.0.10.1 dev eth0")
+      try cluster["n2"].perform("ip route add default nhid 7")
+      try cluster.startAll()
+      try await cluster.awaitStatus(on: "n1", saying: "OK, ")
+      try cluster["n2"].perform("ip nexthop del id 7")
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains("has lost its default route"), "\(drain)")
+    }
+  }
+
+  @Test("A route that only the holder has had is not missed")
+  func routeOfHolder() async throws {
+    try await Cluster.with(ClusterFile(more: ["preempt: true"]), on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster["n1"].perform("ip route add default via 10.0.10.1")
+      try cluster.command("drain", on: "n1")
+      try cluster["n1"].perform("ip route del default")
+      try cluster.command("resume", on: "n1")
+      try await cluster.holder(is: "n1")
+    }
+  }
+
+  @Test("The holder announces again when a second card in the network goes down, and the doctor names arp_filter")
+  func twoCards() async throws {
+    var layout = TestbedLayout.lan(nodes: 2)
+    layout.nodes[0].interfaces.append(.init("eth1", addresses: ["10.0.10.131/24"]))
+    try await Cluster.with(ClusterFile(), on: layout) { cluster in
+      try await cluster.holder(is: "n1")
+      let findings = try cluster.vipctl("doctor", on: "n1").output
+      #expect(findings.contains("arp_filter") && !findings.contains("firewall"), "\(findings)")
+
+      // The announcements after a takeover end within 7 s.
+      try await Task.sleep(for: .seconds(7))
+      func mac(of card: String) throws -> String {
+        let link = try cluster["n1"].shell("ip -brief link show dev \(card)")
+        return String(try #require(link.firstMatch(of: /(\w\w:){5}\w\w/)).0)
+      }
+      let client = cluster.testbed.client
+      try client.perform("ip neighbor replace \(Cluster.address) lladdr \(try mac(of: "eth1")) nud stale dev eth0")
+      try cluster["n1"].perform("ip link set eth1 down")
+      try await cluster.wait(until: "the client has learned the other card") {
+        try client.shell("ip neighbor show \(Cluster.address)").contains(mac(of: "eth0"))
+      }
+    }
+  }
+
+  @Test("Standbys without a route to the address say so, and do not warn")
+  func cardWithoutAddress() async throws {
+    var layout = TestbedLayout.lan(nodes: 2)
+    for index in layout.nodes.indices {
+      layout.nodes[index].interfaces.append(.init("eth1", network: "public", addresses: []))
+    }
+    let file = ClusterFile(addresses: ["{address: 203.0.113.10/24, interface: eth1}"], more: ["verify: {tcp: 80}"])
+    try await Cluster.with(file, on: layout) { cluster in
+      try await cluster.awaitStatus(on: "n1", saying: "OK, ", "n2 cannot verify it: it has no route to 203.0.113.10")
+    }
+  }
+}
