@@ -4,6 +4,8 @@
 
 #include <fcntl.h>
 #include <errno.h>
+#include <signal.h>
+#include <spawn.h>
 #include <string.h>
 #include <sys/fsuid.h>
 #include <sys/mman.h>
@@ -45,6 +47,32 @@ int clinux_file_in_memory(const void *bytes, size_t size) {
 }
 
 pid_t clinux_fork(void) { return fork(); }
+
+int clinux_start_program(pid_t *process, char *const *words, char *const *environment, const int *streams,
+                         const char *directory, _Bool has_own_group, _Bool has_own_session) {
+  short flags = POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF;
+  if (has_own_group) flags |= POSIX_SPAWN_SETPGROUP;
+  if (has_own_session) flags |= POSIX_SPAWN_SETSID;
+  sigset_t every_signal;
+  sigfillset(&every_signal);
+  // The initial mask is empty, and the initial group is a new one.
+  posix_spawnattr_t attributes;
+  posix_spawnattr_init(&attributes);
+  posix_spawnattr_setsigdefault(&attributes, &every_signal);
+  posix_spawnattr_setflags(&attributes, flags);
+
+  posix_spawn_file_actions_t steps;
+  posix_spawn_file_actions_init(&steps);
+  int error = directory ? posix_spawn_file_actions_addchdir_np(&steps, directory) : 0;
+  for (int number = 0; number < 3 && !error; number++) {
+    error = posix_spawn_file_actions_adddup2(&steps, streams[number], number);
+  }
+  if (!error) error = posix_spawn_file_actions_addclosefrom_np(&steps, 3);
+  if (!error) error = posix_spawnp(process, words[0], &steps, &attributes, words, environment);
+  posix_spawn_file_actions_destroy(&steps);
+  posix_spawnattr_destroy(&attributes);
+  return error;
+}
 
 int clinux_open_process(pid_t process) { return (int)syscall(SYS_pidfd_open, process, 0); }
 

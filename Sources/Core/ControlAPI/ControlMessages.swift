@@ -56,8 +56,14 @@ public struct ReloadRequest: Sendable, Hashable {
   public var isStaged: Bool
   /// Whether a forced reload only restores an earlier file. It then leaves out the addresses that another host has.
   public var isRollback: Bool
+  /// Whether a dry run accepts a missing cluster key, because that is installed with the file.
+  public var expectsKey: Bool
 
-  public init(isDryRun: Bool = false, isForced: Bool = false, isStaged: Bool = false, isRollback: Bool = false) {
+  public init(
+    isDryRun: Bool = false, isForced: Bool = false, isStaged: Bool = false, isRollback: Bool = false,
+    expectsKey: Bool = false
+  ) {
+    self.expectsKey = expectsKey
     self.isDryRun = isDryRun
     self.isForced = isForced
     self.isStaged = isStaged
@@ -66,8 +72,10 @@ public struct ReloadRequest: Sendable, Hashable {
 
   /// `?dry_run=true&force=true`; empty without options.
   public var query: String {
-    let options = [("dry_run", isDryRun), ("force", isForced), ("staged", isStaged), ("rollback", isRollback)].filter(
-      \.1)
+    let options: [(String, Bool)] = [
+      ("dry_run", isDryRun), ("force", isForced), ("staged", isStaged), ("rollback", isRollback),
+      ("expect_key", expectsKey),
+    ].filter(\.1)
     return options.isEmpty ? "" : "?" + options.map { name, _ in "\(name)=true" }.joined(separator: "&")
   }
 }

@@ -65,7 +65,7 @@ extension ControlCommand {
     return .drain(request)
   }
 
-  /// Parses `dry_run=true&force=true&staged=true&rollback=true`. Each option may be missing.
+  /// Parses `dry_run=true&force=true&staged=true&rollback=true&expect_key=true`. Each option may be missing.
   static func reload(query: Substring) throws(ControlFailure) -> ControlCommand {
     var request = ReloadRequest()
     for option in query.split(separator: "&") {
@@ -74,6 +74,7 @@ extension ControlCommand {
       case "force=true": request.isForced = true
       case "staged=true": request.isStaged = true
       case "rollback=true": request.isRollback = true
+      case "expect_key=true": request.expectsKey = true
       default: throw ControlFailure("\(option.prefix(maxQuoted)): unknown option (use dry_run=true or force=true)")
       }
     }

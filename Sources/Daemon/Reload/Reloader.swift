@@ -202,7 +202,8 @@ final class Reloader {
     // A node that was skipped must be able to catch up.
     if !isOnPeer { plan.refusals += file.replacementsOfAddresses(since: accepted.cluster, held: held) }
     plan.refusals += file.addressesOutside(driver.node.host.interfaces, of: context.name, since: accepted.cluster)
-    plan.refusals += [loaded.lossOfKey(since: accepted), departure].compactMap(\.self)
+    let lossOfKey: String? = request.isDryRun && request.expectsKey ? nil : loaded.lossOfKey(since: accepted)
+    plan.refusals += [lossOfKey, departure].compactMap(\.self)
     plan.needsRestart = pendingRestart(for: file) != nil
     plan.warnings = loaded.labeledWarnings
     if loaded.isEquivalent(to: accepted), context.withheldAddresses.isEmpty {

@@ -37,7 +37,7 @@ struct Vipctl: AsyncParsableCommand {
         subcommands: [
           StatusCommand.self, HistoryCommand.self, WatchCommand.self, ProbeCommand.self,
           MoveCommand.self, DrainCommand.self, ResumeCommand.self, WaitCommand.self, ReloadCommand.self,
-          ApplyCommand.self,
+          EditCommand.self, ApplyCommand.self,
         ]),
       CommandGroup(name: "Network and host", subcommands: [DoctorCommand.self, KeygenCommand.self]),
       // These do not need a running vipd.

@@ -58,7 +58,7 @@ struct BootedApplyTests {
       for host in [hosts[0], hosts[2]] {
         try host.must("sh", "-c", "echo alice:s3cret | chpasswd; sed -i s/NOPASSWD:// /etc/sudoers.d/alice")
       }
-      try apply(three, on: admin, options: "--yes", typing: "wrong", fails: true, saying: "has rejected the password")
+      try editWithTypos(from: admin, on: hosts)
       let screen = try apply(weighted + "#\n", on: admin, options: "--yes", typing: "s3cret", saying: "n1: applied")
       #expect(screen.ranges(of: "password").count == 1 && !screen.contains("s3cret"), "\(screen)")
       for host in hosts { try host.write("alice ALL=(ALL) NOPASSWD: ALL\n", to: "/etc/sudoers.d/alice") }
@@ -83,6 +83,28 @@ struct BootedApplyTests {
     }
   }
 
+  /// alice mistypes her password, and then the file. Only the first of those may count toward locking her account.
+  private func editWithTypos(from admin: BootedHost, on hosts: [BootedHost]) throws {
+    let editor = """
+      id -un >>~/editors
+      if grep -q typo "$1"; then sed -i 's|typo|10.0.10.41/24|' "$1"; else sed -i 's|10.40/24|&, typo|' "$1"; fi
+      """
+    try admin.write(editor, to: "/home/alice/editor")
+    let answers = [("Your password", "wrong"), ("Try again", "s3cret"), ("Edit it again", "y"), ("Apply it", "y")]
+    let typing = answers.map { "until grep -qs '\($0)' screen; do sleep 0.1; done; echo \($1);" }.joined(separator: " ")
+    let screen = try admin.must(
+      "runuser", "-l", "alice", "-c",
+      "export SSH_AUTH_SOCK=~/agent EDITOR='sh ~/editor'; rm -f screen; { \(typing) } | "
+        + "script --quiet --flush --return --command 'vipctl edit n1' screen")
+    #expect(screen.ranges(of: "Your password").count == 1 && !screen.contains("s3cret"), "\(screen)")
+    try expect(Self.file(nodes: [1, 2, 3], addresses: [39, 40, 41], check: "tcp: 80, weight: -100"), on: hosts[...])
+    #expect(try admin.must("sh", "-c", "cat /home/alice/editors; ls /var/tmp | grep edit || true") == "alice\nalice\n")
+    let failures = try hosts.map {
+      try $0.must("journalctl", "--identifier", "sudo").ranges(of: "pam_unix(sudo:auth)").count
+    }
+    #expect(failures == [1, 0, 0])
+  }
+
   private func refusals(keeping current: String, on hosts: [BootedHost]) throws {
     let admin = hosts[1]
     let valid = Self.file(nodes: [1, 2, 3])
@@ -100,6 +122,7 @@ struct BootedApplyTests {
     try apply(valid, on: admin, options: "--user nobody", fails: true, saying: "Permission denied")
     try hosts[2].must("mv", "/etc/sudoers.d/alice", "/etc/sudoers.d/alice.off")
     try apply(valid, on: admin, fails: true, saying: "sudo: a password is required")
+    #expect(try !hosts[2].must("journalctl", "--identifier", "sudo").contains("pam_unix(sudo:auth)"))
     try hosts[2].must("sh", "-c", "mv /etc/sudoers.d/alice.off /etc/sudoers.d/alice && systemctl stop ssh")
     try apply(valid, on: admin, fails: true, saying: "Connection refused")
     try hosts[2].must("systemctl", "start", "ssh")

@@ -280,6 +280,58 @@ struct ApplyTests {
     }
   }
 
+  /// Runs `vipctl edit n1` on n2's terminal, where each start of the editor runs the next of these shell commands.
+  private func edit(_ edits: [String], answering answers: String, in cluster: Cluster) throws -> CommandResult {
+    let cases = edits.enumerated().map { "\($0.offset + 1)) \($0.element) ;;" }.joined(separator: "\n")
+    let editor = "echo >>/run/starts; case $(wc -l </run/starts) in\n\(cases)\nesac\n"
+    try cluster["n2"].write(editor, toRun: "my editor")
+    try cluster["n2"].write(answers, toRun: "answers")
+    try cluster["n2"].write("10.0.10.31", toRun: "remote-shell/n1")
+    return try cluster["n2"].run(
+      "sh",
+      [
+        "-c",
+        """
+        export PATH=/run/remote-shell:\(try Programs.directory()):$PATH TMPDIR=/run/drafts VISUAL='sh "/run/my editor"'
+        rm -rf /run/starts $TMPDIR; mkdir $TMPDIR
+        script --quiet --return --command 'vipctl edit n1 --path \(Self.path)' /dev/null </run/answers
+        """,
+      ])
+  }
+
+  @Test("An edit can be corrected, is kept if it is not applied, and never overwrites a later change")
+  func editing() async throws {
+    try await withCluster { cluster in
+      func drafts() throws -> String {
+        try cluster["n2"].shell("find /run/drafts -type f -printf '%m ' -exec tail -1 {} +")
+      }
+      let script = try cluster.vipctl("edit", on: "n2")
+      #expect(script.status == .exited(1) && script.output.contains("use `vipctl apply`"), "\(script)")
+      let unchanged = try edit(["touch \"$1\""], answering: "", in: cluster)
+      #expect(
+        try unchanged.status.isSuccess && unchanged.output.contains("unchanged") && drafts() == "", "\(unchanged)")
+
+      let abandoned = try edit(["echo typo >>\"$1\""], answering: "n\n", in: cluster)
+      #expect(abandoned.status == .exited(1) && abandoned.output.contains("kept as /run/drafts/"), "\(abandoned)")
+      #expect(try drafts() == "600 typo\n")
+
+      // The other admin needs the locks.
+      let other = "cp \"$1\" /run/other; echo '# other' | tee -a \"$1\" >>/run/other; echo '# mine' >>\"$1\""
+      let late = try edit(["\(other); vipctl apply --yes --path \(Self.path) /run/other"], answering: "", in: cluster)
+      #expect(late.status == .exited(1) && late.output.contains("n1, n2, and n3 has changed meanwhile"), "\(late)")
+      #expect(try drafts() == "600 # mine\n")
+      try expect(Self.old + "# other\n", in: cluster)
+
+      let edits = [
+        "echo typo >>\"$1\"", "sed -i '$d; s|10.39/|10.19/|' \"$1\"", "cp /run/it*.yaml \"$1\"; touch \"$1~\"",
+      ]
+      let corrected = try edit(edits, answering: "\n\ny\n", in: cluster)
+      #expect(corrected.status.isSuccess && corrected.output.contains("10.0.10.19 would replace"), "\(corrected)")
+      #expect(try drafts() == "")
+      try expect(Self.new, in: cluster)
+    }
+  }
+
   @Test("A hook that the change breaks causes a rollback, unless the change is forced")
   func brokenHook() async throws {
     try await withCluster { cluster in

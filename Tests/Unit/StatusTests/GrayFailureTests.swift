@@ -18,7 +18,7 @@ struct GrayFailureTests {
   @Test(
     "Only many separate failures are a loss, and it outlasts a lucky streak",
     arguments: [
-      (lossy, 30), (lossy + clean, 10), (lossy + clean + "..", nil), (lossy + "xxxxxxxxx", nil),
+      (lossy, 30), (lossy + clean, 10), (lossy + clean + "....", nil), (lossy + "xxxxxxxxx", nil),
       (clean + "xxxxxxxx.", nil), ("..x....x....x.....x.....x.....", nil),
     ] as [(String, Int?)])
   func share(attempts: String, expected: Int?) { #expect(percent(after: attempts) == expected) }

@@ -106,11 +106,10 @@ struct ApplyRuleTests {
         return fails
       })
     let installed = steps.compactMap { if case .install(let node) = $0 { node } else { nil } }
-    let committed = steps.compactMap { if case .commit(let node) = $0 { node } else { nil } }
+    let committed = steps.compactMap { if case .commit(let nodes) = $0 { nodes } else { nil } }
     let restored = steps.compactMap { if case .restore(let node) = $0 { node } else { nil } }
     #expect(rollout.step == .end && (rollout.failure != nil) == hasFailed)
-    // Only a first commit that has failed can be followed by a restore.
-    #expect(restored.isEmpty ? committed == installed : restored == installed.reversed() && committed.count <= 1)
+    #expect(restored.isEmpty ? committed == [installed] : restored == installed.reversed() && committed.isEmpty)
     if !hasFailed { #expect(restored == [] && installed.count >= 3) }
   }
 
@@ -137,7 +136,7 @@ struct ApplyRuleTests {
     var broken = Self.host(1)
     broken.daemon?.routers[0].fault = isForced ? nil : "unhealthy"
     var rollout = rollout(of: [ApplyNode("n1", before: broken, under: file)], isForced: isForced)
-    #expect(play(&rollout, change: { $1.routers[0].fault = "unhealthy" }).last == .commit(on: "n1"))
+    #expect(play(&rollout, change: { $1.routers[0].fault = "unhealthy" }).last == .commit(on: ["n3", "n2", "n1"]))
   }
 
   @Test(
@@ -157,7 +156,7 @@ struct ApplyRuleTests {
         daemon.routers[0].fault = after.rawValue
         daemon.routers[0].state = after
       })
-    #expect(steps.last == (commits ? .commit(on: "n1") : .restore(on: "n1")))
+    #expect(steps.last == (commits ? .commit(on: ["n3", "n2", "n1"]) : .restore(on: "n1")))
   }
 
   @Test("An earlier fault does not excuse the loss of an address that answered", arguments: [true, false])
@@ -198,13 +197,54 @@ struct ApplyRuleTests {
     #expect(nodes.filter { !nodes.withOtherFile(than: $0, besides: "new").isEmpty }.map(\.name) == named)
   }
 
+  @Test("A link-local address that two clusters share does not make them one")
+  func sharedGateway() throws {
+    func file(_ name: String, network: String) throws -> ClusterConfiguration {
+      let router = "{name: r, vrid: 1, addresses: ['fe80::1/64', 'fd00:\(network)::9/64']}"
+      let text = "cluster: \(name)\nnodes: [{name: n1, address: 'fd00:\(network)::1'}]\nvirtual_routers: [\(router)]"
+      return try ClusterFile.parse(text: text, fileName: "").get()
+    }
+    let lab = Membership(of: try file("lab", network: "a"), onHostWith: [])
+    #expect(try !lab.isContinued(by: file("office", network: "b")) && lab.isContinued(by: file("office", network: "a")))
+  }
+
+  @Test(
+    "Only a hello proves a shared key, and a running node whose other key was deleted gets the cluster's",
+    arguments: [
+      ("B", "B", false, true, false), ("B", "B", true, false, false), (nil, "B", false, true, true),
+      (nil, "A", true, false, false), (nil, nil, false, true, true),
+    ] as [(String?, String?, Bool, Bool, Bool)])
+  func key(onDisk: String?, running: String?, hearsHellos: Bool, differs: Bool, getsKey: Bool) throws {
+    var hosts = [Self.host(1), Self.host(2)]
+    hosts[0].keyFingerprint = "A"
+    hosts[0].daemon?.keyFingerprint = "A"
+    hosts[1].keyFingerprint = onDisk
+    hosts[1].daemon?.keyFingerprint = running
+    hosts[1].daemon?.liveNodes = hearsHellos ? ["n1"] : []
+    let file = try Self.file([1, 2])
+    let nodes = [ApplyNode("n2", before: hosts[1], under: file), ApplyNode("n1", before: hosts[0], under: file)]
+    #expect(nodes.hasOtherKey(nodes[0], than: "A") == differs && nodes.lacksKey(nodes[0]) == getsKey)
+  }
+
+  @Test(
+    "An edit is refused for a file that has changed since it was opened, but not for an older hotfix",
+    arguments: [("old", "old", 1, []), ("old", "fix", 99, []), ("old", "fix", 9, ["n2"]), ("fix", "new", 99, ["n1"])]
+      as [(String, String, Int, [String])])
+  func changeDuringEdit(first: String, second: String, age: Int, changed: [String]) throws {
+    let file = try Self.file([1, 2])
+    let nodes = zip(1..., [first, second]).map { number, digest in
+      ApplyNode("n\(number)", before: HostState(digest: digest, fileAge: .seconds(age)), under: file)
+    }
+    #expect(nodes.withFileChanged(since: "old", .seconds(60), besides: "new") == changed)
+  }
+
   @Test("Each side recognizes the first message of 0.13, and refuses it")
   func olderSide() throws {
-    guard case .ready(let ofAgent) = try JSON.decode(ApplyResponse.self, from: #"{"ready":{}}"#.utf8),
+    guard case .ready(let ofAgent, _) = try JSON.decode(ApplyResponse.self, from: #"{"ready":{}}"#.utf8),
       case .open(_, let ofAdmin) = try JSON.decode(ApplyRequest.self, from: #"{"open":{"path":"/a"}}"#.utf8)
     else { throw CommandFailure("the messages differ") }
     for revision in [ofAgent, ofAdmin] {
-      let failure = #expect(throws: CommandFailure.self) { try ApplyProtocol.require(revision) }
+      let failure = #expect(throws: ApplyProtocol.Mismatch.self) { try ApplyProtocol.require(revision) }
       #expect("\(try #require(failure))".contains("finish the upgrade"))
     }
     try ApplyProtocol.require(ApplyProtocol.revision)

@@ -32,6 +32,11 @@ int clinux_file_in_memory(const void *bytes, size_t size);
 /// fork(2). The calling thread must be the only one.
 pid_t clinux_fork(void);
 
+/// posix_spawnp(3), with default signals, and with no descriptors but the three standard `streams`. `directory` may be
+/// NULL. Blocks until execve(2) is over, and returns 0 or an error number.
+int clinux_start_program(pid_t *process, char *const *words, char *const *environment, const int *streams,
+                         const char *directory, _Bool has_own_group, _Bool has_own_session);
+
 /// pidfd_open(2), which glibc has only since 2.36. Returns -1 with errno if that fails.
 int clinux_open_process(pid_t process);
 

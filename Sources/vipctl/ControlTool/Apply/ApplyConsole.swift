@@ -24,10 +24,11 @@ struct ApplyConsole: Sendable {
   /// Whether the admin answers yes.
   ///
   /// - Parameter wait: returns when the descriptor is readable.
-  func confirms(_ question: String, wait: (CInt) throws -> Void) throws -> Bool {
-    say("\(question) [y/N]", terminator: " ")
+  func confirms(_ question: String, byDefault: Bool, wait: (CInt) throws -> Void) throws -> Bool {
+    say("\(question) \(byDefault ? "[Y/n]" : "[y/N]")", terminator: " ")
     try wait(STDIN_FILENO)
-    return ["y", "yes"].contains(readLine()?.lowercased())
+    guard let answer = readLine()?.lowercased() else { return false }
+    return answer.isEmpty ? byDefault : ["y", "yes"].contains(answer)
   }
 
   /// Reads a line from the terminal, without showing it.

@@ -12,9 +12,14 @@ struct ApplyRun {
   static let stepTime: Duration = .seconds(60)
   private static let pollInterval: Duration = .milliseconds(250)
 
+  /// The trial has failed, so another file may pass.
+  struct Refusal: Error, CustomStringConvertible {
+    let description: String
+  }
+
   private let contents: [UInt8]
   private let file: ClusterConfiguration
-  private let options: ApplyCommand
+  private let options: ApplyOptions
   private let fleet: Fleet
   private let survey: Survey
   private var nodes: [ApplyNode]
@@ -29,7 +34,7 @@ struct ApplyRun {
   private var digest: String { ClusterFile.digest(of: contents) }
   private var stepLimit: Duration { Self.stepTime + options.timeout.duration }
 
-  init(_ contents: [UInt8], file: ClusterConfiguration, _ options: ApplyCommand, through fleet: Fleet) throws {
+  init(_ contents: [UInt8], file: ClusterConfiguration, _ options: ApplyOptions, through fleet: Fleet) throws {
     self.contents = contents
     self.file = file
     self.options = options
@@ -38,10 +43,18 @@ struct ApplyRun {
     nodes = survey.nodes.ordered(as: survey.known)
   }
 
-  mutating func perform() throws {
+  /// See ``Swift/Array/withFileChanged(since:_:besides:)``.
+  func nodesWithFileChanged(since original: [UInt8], _ time: Duration) -> [String] {
+    nodes.withFileChanged(since: ClusterFile.digest(of: original), time, besides: digest)
+  }
+
+  /// Tries the file on all nodes, and shows the plan.
+  ///
+  /// - Parameter draft: the file's path, if `init` may have written a key beside it.
+  mutating func plan(draft: String?) throws {
     try accountForAbsentNodes()
     if obstacles.isEmpty {
-      key = try findKey()
+      key = try findKey(beside: draft)
       try tryFile()
     }
     for lines in sections.map(\.lines).uniqued {
@@ -49,12 +62,14 @@ struct ApplyRun {
       fleet.console.say((["\(names.inWords):"] + lines).joined(separator: "\n  "))
     }
     guard obstacles.isEmpty else {
-      throw CommandFailure("no node was changed, because the trial failed on \(obstacles.inWords) (see above)")
+      throw Refusal(description: "no node was changed, because the trial failed on \(obstacles.inWords) (see above)")
     }
-    guard !options.dryRun else { return }
+  }
+
+  func carryOut(asks: Bool) throws {
     let changing: [String] = nodes.filter(\.needsChange).map(\.name)
     if !changing.isEmpty {
-      guard try options.yes || fleet.confirms("Apply it to \(changing.inWords), in this order?") else {
+      guard try !asks || fleet.confirms("Apply it to \(changing.inWords), in this order?") else {
         throw CommandFailure("no node was changed")
       }
       try rollOut()
@@ -65,8 +80,7 @@ struct ApplyRun {
   // MARK: The trial
 
   private mutating func accountForAbsentNodes() throws {
-    let heard: [String] = nodes.flatMap { $0.before.daemon?.liveNodes ?? [] }
-    let all: [String] = (survey.known + heard).uniqued
+    let all: [String] = (survey.known + nodes.liveNodes).uniqued
     if let name = options.skip.first(where: { !all.contains($0) }) {
       throw CommandFailure("--skip \(name): the nodes are \(all.sorted().inWords)")
     }
@@ -96,6 +110,7 @@ struct ApplyRun {
       return (["it runs, but no node's file names it any more (stop vipd there, or add `--skip \(name)`)"], true)
     }
     if nodes.isAlive(name) || survey.responders.contains(name) { return (lines, true) }
+    if isMember, survey.refusers.contains(name) { return (lines, true) }
     if isMember {
       return (lines + ["if it is down, add `--skip \(name)`, and apply the file again later"], true)
     }
@@ -103,14 +118,13 @@ struct ApplyRun {
   }
 
   /// The key of the cluster or, before its first start, the one that `init` has written beside the file.
-  private func findKey() throws -> [UInt8]? {
-    guard file.needsKey, nodes.contains(where: { !$0.before.hasKey && $0.role != .removed }) else { return nil }
+  private func findKey(beside draft: String?) throws -> [UInt8]? {
+    guard file.needsKey, nodes.contains(where: nodes.lacksKey) else { return nil }
     // A key on a host without a cluster file may be left over from another cluster.
     let isNewCluster: Bool = options.skip.isEmpty && !nodes.contains { $0.before.hasKey && $0.before.isSetUp }
-    if isNewCluster, let key = try Self.key(beside: options.file) { return key }
+    if isNewCluster, let key = try draft.flatMap(Self.key(beside:)) { return key }
     guard let donor = nodes.keyDonor, let link = survey.links[donor.name] else { return nil }
-    guard case .key(let key) = try fleet.ask(link, to: .readKey) else { throw CommandFailure.unexpectedResponse }
-    return key
+    return try fleet.contents(from: link, for: .readKey)
   }
 
   /// - Throws: If a stranger has put the key there, as anyone can in /tmp.
@@ -130,7 +144,7 @@ struct ApplyRun {
     let copies: [[UInt8]] = node.before.isFileInEffect ? [] : nodes.compactMap(\.before.file)
     return ApplyRequest.Change(
       file: contents, runningFile: copies.first { ClusterFile.digest(of: $0) == node.before.daemon?.digest },
-      key: node.before.hasKey || node.role == .removed ? nil : key, timeLimit: stepLimit,
+      getsKey: key != nil && nodes.lacksKey(node), timeLimit: stepLimit,
       isForced: options.force, isFirst: nodes.allSatisfy { $0.before.daemon == nil })
   }
 
@@ -145,7 +159,7 @@ struct ApplyRun {
         guard case .trial(let trial) = try result.get() else { throw CommandFailure.unexpectedResponse }
         trials[node.name] = trial
         let isUnchanged: Bool = node.before.digest == digest && trial.plan?.verdict ?? .unchanged == .unchanged
-        nodes[index].needsChange = !isUnchanged || change(for: node).key != nil
+        nodes[index].needsChange = !isUnchanged || change(for: node).getsKey
         sections.append((node.name, lines(for: trial, on: nodes[index])))
         if trial.isRefused, nodes[index].needsChange, !options.force { obstacles.append(node.name) }
       } catch {
@@ -160,12 +174,12 @@ struct ApplyRun {
     let before: HostState = node.before
     let change: ApplyRequest.Change = change(for: node)
     var lines: [String] = trial.plan?.lines ?? ["vipd is not running, so the file was checked, but not tried"]
-    lines += trial.brokenScripts.map { "refused: a hook or an alert cannot run: \($0)" }
+    lines += trial.brokenScripts.map { "refused: a script cannot run: \($0)" }
     lines += trial.addressRefusals.map { "\(options.force ? "forced" : "refused"): \($0)" }
     if trial.isRefused, !options.force, before.digest == digest {
       lines.append("this file is on disk already, and a restart would use it (correct it first)")
     }
-    if change.key != nil { lines.append("gets the cluster key") }
+    if change.getsKey { lines.append("gets the cluster key") }
     if !before.isFileInEffect, before.digest != nil, before.digest != digest {
       lines.append("the file on disk is not in effect, and is kept as \(options.path).previous")
     }
@@ -214,12 +228,16 @@ struct ApplyRun {
 
   private func outcome(of step: Rollout.Step) -> Rollout.Outcome {
     switch step {
-    case .install(let name): outcome(of: .install, on: [name], within: stepLimit)
+    case .install(let name): outcome(of: .install(key: key(for: name)), on: [name], within: stepLimit)
     case .restore(let name): outcome(of: .restore, on: [name], within: stepLimit)
-    case .commit(let name): outcome(of: .commit, on: [name], within: Fleet.shortLimit)
+    case .commit(let all): outcome(of: .commit, on: all, within: Fleet.shortLimit)
     case .observe(let all, let recheck): outcome(of: .observe(recheck: recheck), on: all, within: Fleet.shortLimit)
     case .end: .done
     }
+  }
+
+  private func key(for name: String) -> [UInt8]? {
+    nodes.contains { $0.name == name && nodes.lacksKey($0) } ? key : nil
   }
 
   private func outcome(of request: ApplyRequest, on names: [String], within limit: Duration) -> Rollout.Outcome {
@@ -259,20 +277,15 @@ struct ApplyRun {
 
   private func keyStep(for node: ApplyNode) -> String? {
     guard file.needsKey, node.role != .removed else { return nil }
-    guard node.before.hasKey else {
+    guard !nodes.lacksKey(node) else {
       let source: String =
         nodes.contains(where: \.before.hasKey)
         ? "copy the cluster key there" : "run `vipctl keygen` on one node, and apply the file again"
       return key == nil ? source : nil
     }
-    let donor: ApplyNode? = nodes.keyDonor
     let fingerprint: String? =
-      key.flatMap { try? Secret.clusterKeys(in: $0) }?.sealing.fingerprint ?? donor?.before.keyFingerprint
-    // During a rotation, nodes with different first keys still hear each other.
-    let hearsDonor: Bool =
-      node.name != donor?.name && node.before.daemon?.liveNodes.contains { $0 == donor?.name } == true
-    let own: String? = node.before.daemon?.keyFingerprint ?? node.before.keyFingerprint
-    guard let fingerprint, fingerprint != own, !hearsDonor else { return nil }
+      key.flatMap { try? Secret.clusterKeys(in: $0) }?.sealing.fingerprint ?? nodes.keyDonor?.before.keyFingerprint
+    guard nodes.hasOtherKey(node, than: fingerprint) else { return nil }
     return
       "it has another cluster key, which was not overwritten: delete \(KeyLocation.standardPath) there, and apply the file again"
   }

@@ -19,7 +19,7 @@ struct ApplyCommand: ParsableCommand {
       It never starts, stops, or restarts vipd, but tells you where that is left to do.
 
       It connects once with ssh to each node's name, or else to its address, and runs `sudo vipctl apply-node` unless the \
-      login is root. ssh must not prompt. If sudo wants a password, you are asked once. Under sudo, ssh runs as the user \
+      login is root. ssh must not prompt. If sudo wants a password, you are asked once, and it goes to one node at a time. Under sudo, ssh runs as the user \
       who called sudo; to use root's keys, unset SUDO_USER.
 
       A node is given up if a trial or a reload takes 60 s longer than --timeout, or any other step takes 20 s.
@@ -36,24 +36,12 @@ struct ApplyCommand: ParsableCommand {
   @Flag(help: "Only show the plan.")
   var dryRun: Bool = false
 
-  @Flag(help: "Apply a file that a node refuses, and keep it if an address or a hook fails.")
-  var force: Bool = false
-
-  @Option(help: ArgumentHelp("The login on the other nodes. Default: as in your ssh configuration.", valueName: "name"))
-  var user: String?
-
-  @Option(help: ArgumentHelp("Leave out a node that is down. Can be repeated.", valueName: "node"))
-  var skip: [String] = []
-
-  @Option(help: ArgumentHelp("Wait this long for each step to settle. \(TimeSpan.examples)", valueName: "time"))
-  var timeout: TimeSpan = TimeSpan(.seconds(30))
-
-  @Option(help: "The path of the cluster file on the nodes.")
-  var path: String = ClusterFile.standardPath
+  @OptionGroup var options: ApplyOptions
 
   func validate() throws {
-    guard path.hasPrefix("/") else { throw ValidationError("--path must be absolute") }
-    guard !["staged", "previous", "replaced", "applying"].map({ "\(path).\($0)" }).contains(file.resolvingLinks) else {
+    guard
+      !["staged", "previous", "replaced", "applying"].map({ "\(options.path).\($0)" }).contains(file.resolvingLinks)
+    else {
       throw ValidationError("\(file): apply overwrites this file (apply a copy of it)")
     }
   }
@@ -67,9 +55,10 @@ struct ApplyCommand: ParsableCommand {
       throw CommandFailure("there is no terminal to ask on (add --yes, or --dry-run to see the plan)")
     }
 
-    let fleet: Fleet = Fleet()
+    let fleet = Fleet()
     defer { fleet.finish() }
-    var run: ApplyRun = try ApplyRun(contents, file: cluster, self, through: fleet)
-    try run.perform()
+    var run = try ApplyRun(contents, file: cluster, options, through: fleet)
+    try run.plan(draft: file)
+    if !dryRun { try run.carryOut(asks: !yes) }
   }
 }

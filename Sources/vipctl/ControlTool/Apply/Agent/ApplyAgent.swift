@@ -16,6 +16,7 @@ final class ApplyAgent {
 
   /// The host at the time when the lock was taken.
   private(set) var before: HostState = HostState()
+  private let addresses: Set<IPAddress> = HostInterface.ownAddresses
   private let files: NodeFiles
   private let client: ControlClient
   private var change: ApplyRequest.Change?
@@ -33,19 +34,20 @@ final class ApplyAgent {
     client = ControlClient(endpoint: .unix(path: socket ?? standard), timeout: Self.statusTimeout)
 
     before = try await observe()
-    before.addresses = Set(HostInterface.all().flatMap(\.addresses).map(\.ip))
+    before.fileAge = files.age
     guard let file = outcome?.configuration else { return }
-    before.membership = Membership(of: file, onHostWith: Set(before.addresses.map(\.description)))
+    before.membership = Membership(of: file, onHostWith: Set(addresses.map(\.description)))
     if FileTrust().problem(with: path) == nil { before.file = files.original }
   }
 
   func perform(_ request: ApplyRequest) async throws -> ApplyResponse {
     switch request {
-    case .open, .heartbeat: throw CommandFailure("the node is open already")
-    case .readKey: return .key(try NodeFiles.key())
+    case .becomeRoot, .open, .heartbeat: throw CommandFailure("the node is open already")
+    case .readFile: return .contents(try trustedFile())
+    case .readKey: return .contents(try NodeFiles.key())
     case .stage(let change): return .trial(try await stage(change))
     case .observe(let asksForRecheck): return .host(try await observe(asksForRecheck: asksForRecheck))
-    case .install: try await install()
+    case .install(let key): try await install(adding: key)
     case .restore: try await restore()
     case .commit:
       if isInstalled { files.commit(keepingOriginal: files.original != change?.file) }
@@ -61,6 +63,13 @@ final class ApplyAgent {
     } catch {
       withVaList([]) { vsyslog(LOG_ERR, "vipctl apply: the rollback has failed (see `vipctl status`)", $0) }
     }
+  }
+
+  /// The file names hosts to log in to, and programs to run as root.
+  private func trustedFile() throws -> [UInt8] {
+    guard let file = files.original else { throw CommandFailure("there is no \(files.path) (see `vipctl init`)") }
+    if let problem = FileTrust().problem(with: files.path) { throw CommandFailure(problem) }
+    return file
   }
 
   private func observe(asksForRecheck: Bool = false) async throws -> HostState {
@@ -113,7 +122,7 @@ final class ApplyAgent {
     try files.stage(change.file)
     defer { files.removeStaged() }
     do throws(ClientFailure) {
-      let request = ReloadRequest(isDryRun: true, isForced: change.isForced, isStaged: true)
+      let request = ReloadRequest(isDryRun: true, isForced: change.isForced, isStaged: true, expectsKey: change.getsKey)
       trial.plan = try await client(for: change).reload(request).plan
     } catch {
       guard case .notApplied(_, let plan) = error else { throw error }
@@ -122,11 +131,11 @@ final class ApplyAgent {
     return trial
   }
 
-  /// The trial of a reload runs only the health checks. A hook would fail at the next change of the role.
+  /// A trial runs only the health checks, and only a running vipd makes one. A hook would fail at the next change of role.
   private func brokenScripts(in file: ClusterConfiguration) -> [String] {
     func scripts(in file: ClusterConfiguration?) -> [ClusterConfiguration.Script] {
-      guard let file, let node = try? file.node(holding: before.addresses) else { return [] }
-      return file.scripts(on: node.name).filter { !$0.isTracker }
+      guard let file, let node = try? file.node(holding: addresses) else { return [] }
+      return file.scripts(on: node.name).filter { !$0.isTracker || before.daemon == nil }
     }
     let running: [UInt8]? = before.isFileInEffect ? files.original : nil
     let known: [ClusterConfiguration.Script] = scripts(
@@ -137,15 +146,15 @@ final class ApplyAgent {
     return new.compactMap { ScriptValidation($0.command, user: $0.user).problem }.uniqued
   }
 
-  private func install() async throws {
+  private func install(adding key: [UInt8]?) async throws {
     guard let change, !isInstalled else { throw CommandFailure("no file is staged") }
     let now: HostState = try await observe()
     guard now.digest == before.digest, now.daemon?.digest == before.daemon?.digest else {
       throw CommandFailure("it has got another file since the trial")
     }
     isInstalled = true
-    if let key = change.key { try files.addKey(key) }
-    try await files.install(change.file)
+    if let key { try files.addKey(key) }
+    try files.install(change.file)
     if before.daemon != nil { _ = try await client(for: change).reload(ReloadRequest(isForced: change.isForced)) }
   }
 
@@ -164,7 +173,7 @@ final class ApplyAgent {
     guard let running = change?.runningFile, ClusterFile.digest(of: running) == old.digest else {
       throw CommandFailure("no node has a copy of the file that it ran")
     }
-    try await files.install(running)
+    try files.install(running)
     do {
       try await reloadOldFile()
     } catch {
@@ -177,4 +186,8 @@ final class ApplyAgent {
   private func reloadOldFile() async throws {
     _ = try await client.reload(ReloadRequest(isForced: true, isRollback: true))
   }
+}
+
+extension HostInterface {
+  static var ownAddresses: Set<IPAddress> { Set(all().flatMap(\.addresses).map(\.ip)) }
 }

@@ -1,28 +1,28 @@
 import ArgumentParser
 import CLinux
+import Doctor
 import Glibc
 import TextOutput
 
-/// vipctl apply-node: the other half of `vipctl apply`, which runs as root on each node. It obeys the messages on its
+/// vipctl apply-node: the other half of `vipctl apply`, which runs on each node, and becomes root on request. It obeys the messages on its
 /// standard input, and restores the old file unless the last one was a commit.
 struct ApplyAgentCommand: AsyncParsableCommand {
   static let name: String = "apply-node"
   static let configuration: CommandConfiguration = CommandConfiguration(commandName: name, shouldDisplay: false)
-  /// The line with which sudo asks for the password.
-  static let passwordPrompt: String = "vipctl-apply-password"
   /// After this time without a message, the admin's vipctl counts as lost.
   static let maxSilence: Duration = .seconds(30)
   /// The time for the first request. No heartbeats come while the admin types the password for an earlier node.
   private static let maxInitialSilence: Duration = .seconds(600)
 
   func run() async throws {
-    if geteuid() != 0 { try becomeRoot() }
     umask(0o077)
     let signals: CInt = clinux_signals_as_bytes([SIGINT, SIGTERM, SIGHUP, SIGPIPE], 4)
     var agent: ApplyAgent?
     do {
       var input: LineChannel = LineChannel(reading: STDIN_FILENO)
-      try respond(.ready(revision: ApplyProtocol.revision))
+      let greeting = Greeting(isRoot: geteuid() == 0, addresses: HostInterface.ownAddresses)
+      try respond(.ready(revision: ApplyProtocol.revision, greeting))
+      guard greeting.isRoot else { return try serveThroughSudo(&input, signals: signals) }
       var limit: Duration = Self.maxInitialSilence
       while let request = try nextRequest(in: &input, within: exchange(&limit, with: Self.maxSilence), signals: signals)
       {
@@ -34,11 +34,12 @@ struct ApplyAgentCommand: AsyncParsableCommand {
     await agent?.finish()
   }
 
-  /// Replaces this process with sudo, which reads the password from standard input if it needs one.
-  private func becomeRoot() throws {
-    let words: [String] = ["sudo", "-S", "-p", "\n\(Self.passwordPrompt)\n", "--", "vipctl", Self.name]
-    execvp(words[0], words.map { strdup($0) } + [nil])
-    throw CommandFailure("cannot start sudo: \(systemError(errno)) (log in as root, with --user)")
+  private func serveThroughSudo(_ input: inout LineChannel, signals: CInt) throws {
+    while let request = try nextRequest(in: &input, within: Self.maxInitialSilence, signals: signals) {
+      guard case .becomeRoot(let hasPassword) = request else { return try ApplyProtocol.require(nil) }
+      guard try Sudo.runAgent(hasPassword: hasPassword) == .needsPassword else { return }
+      try respond(.needsPassword)
+    }
   }
 
   private func respond(_ response: ApplyResponse) throws {

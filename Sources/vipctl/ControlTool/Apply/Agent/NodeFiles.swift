@@ -4,7 +4,6 @@ import Glibc
 import HealthChecks
 import HostTools
 import Peers
-import Subprocess
 import SystemPackage
 import TextOutput
 
@@ -61,6 +60,13 @@ final class NodeFiles {
     }
   }
 
+  /// The time since the file was last written or replaced; nil if there is none.
+  var age: Duration? {
+    var status = stat()
+    guard stat(path, &status) == 0 else { return nil }
+    return .wallClock - .seconds(status.st_ctim.tv_sec) - .nanoseconds(status.st_ctim.tv_nsec)
+  }
+
   /// Writes the copy that vipd tries. It has the cluster file's owner, and only vipd's processes can read it besides.
   func stage(_ contents: [UInt8]) throws {
     let staged: String = ClusterFile.stagedPath(for: path)
@@ -72,24 +78,35 @@ final class NodeFiles {
   func removeStaged() { unlink(ClusterFile.stagedPath(for: path)) }
 
   /// Replaces the file in one step. It keeps its owner, its mode, and its access list.
-  func install(_ contents: [UInt8]) async throws {
+  func install(_ contents: [UInt8]) throws {
     defer { unlink(newPath) }
     if original == nil {
       try write(.clusterFile(contents), to: newPath)
     } else {
       try write(NewFile(contents: contents, permissions: .ownerReadWrite), to: newPath)
-      let arguments: [String] = [
-        "--attributes-only", "--preserve=all", "--no-preserve=timestamps", "--", target, newPath,
-      ]
-      let copy = try await Subprocess.run(
-        .name("cp"), arguments: Arguments(arguments), output: .discarded, error: .string(limit: 4096))
-      guard copy.terminationStatus.isSuccess else { throw CommandFailure(copy.standardError) }
+      try copyAttributes()
       unlink(savedPath)
       try require(link(target, savedPath), on: target)
     }
     try require(rename(newPath, target), on: target)
     isReplaced = true
     syncDirectory()
+  }
+
+  private func copyAttributes() throws {
+    let words: [String] = [
+      "cp", "--attributes-only", "--preserve=all", "--no-preserve=timestamps", "--", target, newPath,
+    ]
+    let ending: ChildProcess.Ending
+    do {
+      ending = try ChildProcess(words).wait()
+    } catch {
+      let advice: String = error == .permissionDenied ? " (exempt vipctl from sudo's noexec)" : ""
+      throw CommandFailure("cannot start cp: \(systemError(error.rawValue))\(advice)")
+    }
+    guard ending == .exited(0) else {
+      throw CommandFailure("cp cannot give \(newPath) the owner and mode of \(target)")
+    }
   }
 
   /// Makes a rename survive a power failure.

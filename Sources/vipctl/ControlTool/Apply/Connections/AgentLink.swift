@@ -1,58 +1,51 @@
 import Glibc
+import HostTools
+import SystemPackage
 import TextOutput
 
 /// The one connection to a node's agent. Closing it makes the agent undo what was not committed.
 final class AgentLink {
-  /// POSIX_SPAWN_SETSID, which Glibc does not export. In a session of its own, ssh does not get Control-C.
-  private static let newSession: Int16 = 0x80
   private static let maxErrorLines: Int = 4
 
   let commandLine: AgentCommandLine
-  /// Whether the agent has started. Until then, sudo would take any input for a password.
-  var isReady: Bool = false
+  /// What the agent has last said of itself; nil until it has started.
+  var greeting: Greeting?
   private var output: LineChannel
   private var errors: LineChannel?
   /// Nil after ``close()``.
   private var input: CInt?
-  private var process: pid_t = 0
+  private let process: ChildProcess
   private var lastErrors: [String] = []
 
   enum Event {
     case response(ApplyResponse)
-    case passwordPrompt
     case end
   }
 
   init(_ commandLine: AgentCommandLine) throws {
     self.commandLine = commandLine
-    let pipes: [[CInt]] = try (0...2).map { _ in
-      var ends: [CInt] = [0, 0]
-      guard pipe(&ends) == 0 else { throw CommandFailure("cannot open a pipe: \(systemError(errno))") }
-      for end in ends { _ = fcntl(end, F_SETFD, FD_CLOEXEC) }
-      return ends
+    let words: [String] = commandLine.words
+    do throws(Errno) {
+      let toAgent = try FileDescriptor.pipe(options: .closeOnExec)
+      let fromAgent = try FileDescriptor.pipe(options: .closeOnExec)
+      let ofErrors = try FileDescriptor.pipe(options: .closeOnExec)
+      defer { for end in [toAgent.readEnd, fromAgent.writeEnd, ofErrors.writeEnd] { try? end.close() } }
+      input = toAgent.writeEnd.rawValue
+      output = LineChannel(reading: fromAgent.readEnd.rawValue)
+      errors = LineChannel(reading: ofErrors.readEnd.rawValue)
+      // In a session of its own, ssh does not get Control-C.
+      process = try ChildProcess(
+        words, isolation: .session, input: toAgent.readEnd, output: fromAgent.writeEnd, errors: ofErrors.writeEnd)
+    } catch {
+      throw CommandFailure("cannot start \(words[0]): \(systemError(error.rawValue))")
     }
-    input = pipes[0][1]
-    output = LineChannel(reading: pipes[1][0])
-    errors = LineChannel(reading: pipes[2][0])
-    try spawn(commandLine.words, streams: [pipes[0][0], pipes[1][1], pipes[2][1]])
   }
 
-  private func spawn(_ words: [String], streams: [CInt]) throws {
-    var actions: posix_spawn_file_actions_t = posix_spawn_file_actions_t()
-    var attributes: posix_spawnattr_t = posix_spawnattr_t()
-    posix_spawn_file_actions_init(&actions)
-    posix_spawnattr_init(&attributes)
-    defer {
-      posix_spawn_file_actions_destroy(&actions)
-      for stream in streams { Glibc.close(stream) }
-    }
-    for (number, stream) in streams.enumerated() { posix_spawn_file_actions_adddup2(&actions, stream, CInt(number)) }
-    // The attributes' mask is empty. The calling thread may block signals.
-    posix_spawnattr_setflags(&attributes, Self.newSession | Int16(POSIX_SPAWN_SETSIGMASK))
-    let code: CInt = posix_spawnp(&process, words[0], &actions, &attributes, words.map { strdup($0) } + [nil], environ)
-    guard code == 0 else { throw CommandFailure("cannot start \(words[0]): \(systemError(code))") }
-  }
-
+  /// Whether the agent runs as root. Until then, sudo could take a heartbeat for a password.
+  var isRoot: Bool { greeting?.isRoot == true }
+  var isLoginDenied: Bool { lastWords.contains(/Permission denied|Too many authentication failures/) }
+  /// Whether ssh has reached a host, but could not log in.
+  var isRefused: Bool { isLoginDenied || lastWords.contains("Host key verification failed") }
   var isOpen: Bool { input != nil }
   /// The descriptors that are readable when ``nextEvent()`` may have news.
   var descriptors: [CInt] { [output, errors].compactMap { $0?.descriptor } }
@@ -78,7 +71,8 @@ final class AgentLink {
       if case .text(let text) = error { line = .text(text) } else { line = try output.next(ApplyResponse.self) }
       switch line {
       case .message(let response): return .response(response)
-      case .text(ApplyAgentCommand.passwordPrompt) where !isReady: return .passwordPrompt
+      // An agent of another version starts sudo unasked.
+      case .text(Sudo.prompt): try ApplyProtocol.require(nil)
       case .text(let text): record(text)
       case .nothing: return nil
       // ssh may say why only after it has closed its output.
@@ -103,7 +97,7 @@ final class AgentLink {
 
   /// Ends an ssh that hangs. An agent on this host is left to finish its rollback.
   func abandon() {
-    if commandLine.host != nil, isOpen { kill(process, SIGTERM) }
+    if commandLine.host != nil, isOpen { kill(process.id, SIGTERM) }
     close()
   }
 }

@@ -1,4 +1,5 @@
 import Glibc
+import NetworkTypes
 import TextOutput
 
 /// Talks to the agents of all nodes. Whatever it waits for, it keeps sending them heartbeats.
@@ -7,13 +8,11 @@ final class Fleet {
   static let shortLimit: Duration = .seconds(20)
   private static let heartbeatInterval: Duration = .seconds(5)
 
-  let console: ApplyConsole = ApplyConsole()
+  let console = ApplyConsole()
   private var links: [AgentLink] = []
   private var nextHeartbeat: ContinuousClock.Instant = .now
+  /// The password that a node has accepted.
   private var password: String?
-
-  /// sudo has rejected the password. No other host is tried with it, because that could lock the account.
-  struct WrongPassword: Error {}
 
   /// Starts to connect, and returns at once.
   func start(_ commandLine: AgentCommandLine) throws -> AgentLink {
@@ -22,32 +21,80 @@ final class Fleet {
     return link
   }
 
-  /// Waits until the agent runs as root, and gives sudo the password if it asks.
-  func awaitAgent(_ link: AgentLink) throws {
-    var hasSentPassword: Bool = false
-    while !link.isReady {
-      switch try nextEvent(of: link, within: Self.shortLimit, isInterruptible: true) {
-      case .response(let response):
-        link.isReady = true
-        guard case .ready(let revision) = response else { throw CommandFailure.unexpectedResponse }
-        try ApplyProtocol.require(revision)
-      case .passwordPrompt:
-        if hasSentPassword { throw WrongPassword() }
-        try link.send(password: try askForPassword())
-        hasSentPassword = true
-      case .end: throw CommandFailure("\(link.lastWords) (\(link.commandLine.advice))")
+  /// Waits until the agent has started, and returns its host's addresses.
+  @discardableResult
+  func awaitGreeting(from link: AgentLink) throws -> Set<IPAddress> {
+    guard case .response(let response) = try nextEvent(of: link, within: Self.shortLimit, isInterruptible: true) else {
+      throw CommandFailure("\(link.lastWords) (\(link.commandLine.advice))")
+    }
+    return try record(response, from: link).addresses
+  }
+
+  @discardableResult
+  private func record(_ response: ApplyResponse, from link: AgentLink) throws -> Greeting {
+    guard case .ready(let revision, let greeting) = response else { throw CommandFailure.unexpectedResponse }
+    try ApplyProtocol.require(revision)
+    guard let greeting else { throw CommandFailure.unexpectedResponse }
+    link.greeting = greeting
+    return greeting
+  }
+
+  /// Makes the agents root, and returns why sudo has refused, for each node where it has.
+  ///
+  /// - Throws: If a password fails. It goes to one node at a time, because each failure may count toward locking the account.
+  func becomeRoot(_ nodes: [(name: String, link: AgentLink)]) throws -> [String: any Error] {
+    let unprivileged: [(name: String, link: AgentLink)] = nodes.filter { !$0.link.isRoot }
+    let results: [Result<ApplyResponse, any Error>] = ask(
+      unprivileged.map { ($0.link, .becomeRoot(hasPassword: false)) }, within: Self.shortLimit, isInterruptible: true)
+    var refusals: [String: any Error] = [:]
+    var guarded: [(name: String, link: AgentLink)] = []
+    for (node, result) in zip(unprivileged, results) {
+      do {
+        if case .needsPassword = try result.get() {
+          guarded.append(node)
+        } else {
+          try record(result.get(), from: node.link)
+        }
+      } catch {
+        refusals[node.name] = error
       }
     }
+    try console.throwIfInterrupted()
+    for (name, link) in guarded { try logIn(on: name, through: link) }
+    return refusals
   }
 
-  private func askForPassword() throws -> String {
-    if let password { return password }
-    let answer: String = try console.askInSecret("Your password for sudo on the nodes:", wait: awaitAnswer)
-    password = answer
-    return answer
+  /// A typo may be corrected once. pam_faillock then still leaves an attempt.
+  private func logIn(on node: String, through link: AgentLink) throws {
+    let first: String = try password ?? console.askInSecret("Your password for sudo on the nodes:", wait: awaitAnswer)
+    if try accepts(first, on: node, through: link) { return }
+    if password == nil {
+      let second: String = try console.askInSecret(
+        "sudo on \(node) has rejected the password. Try again:", wait: awaitAnswer)
+      if second != first, try accepts(second, on: node, through: link) { return }
+    }
+    throw CommandFailure("no node was changed, because sudo on \(node) has rejected the password")
   }
 
-  func confirms(_ question: String) throws -> Bool { try console.confirms(question, wait: awaitAnswer) }
+  private func accepts(_ attempt: String, on node: String, through link: AgentLink) throws -> Bool {
+    do {
+      var response: ApplyResponse = try ask(link, to: .becomeRoot(hasPassword: true))
+      if case .awaitsPassword = response {
+        try link.send(password: attempt)
+        response = try nextResponse(of: link, within: Self.shortLimit)
+      }
+      if case .needsPassword = response { return false }
+      try record(response, from: link)
+    } catch {
+      throw CommandFailure("no node was changed, because sudo has failed on \(node): \(error)")
+    }
+    password = attempt
+    return true
+  }
+
+  func confirms(_ question: String, byDefault: Bool = false) throws -> Bool {
+    try console.confirms(question, byDefault: byDefault, wait: awaitAnswer)
+  }
 
   private func awaitAnswer(on descriptor: CInt) throws {
     while !wait(for: [descriptor], until: .now + .seconds(1)) { try console.throwIfInterrupted() }
@@ -66,30 +113,51 @@ final class Fleet {
       return Result { try link.send(request, by: min(deadline, .now + Self.shortLimit)) }
     }
     return zip(requests.map(\.link), sent).map { link, sending in
-      do {
+      Result {
+        if case .failure = sending { link.abandon() }
         try sending.get()
-        let event: AgentLink.Event = try nextEvent(
-          of: link, within: limit, until: deadline, isInterruptible: isInterruptible)
-        guard case .response(let response) = event else { throw CommandFailure("the connection has ended") }
-        if case .failure(let reason) = response { return .failure(CommandFailure(reason)) }
-        return .success(response)
-      } catch {
-        link.abandon()
-        return .failure(error)
+        return try nextResponse(of: link, within: limit, until: deadline, isInterruptible: isInterruptible)
       }
     }
+  }
+
+  private func nextResponse(
+    of link: AgentLink, within limit: Duration, until end: ContinuousClock.Instant? = nil, isInterruptible: Bool = false
+  ) throws -> ApplyResponse {
+    let event = Result { try nextEvent(of: link, within: limit, until: end, isInterruptible: isInterruptible) }
+    guard case .success(.response(let response)) = event else {
+      link.abandon()
+      _ = try event.get()
+      throw CommandFailure("the connection has ended")
+    }
+    if case .failure(let reason) = response { throw CommandFailure(reason) }
+    return response
   }
 
   func ask(_ link: AgentLink, to request: ApplyRequest, within limit: Duration = shortLimit) throws -> ApplyResponse {
     try ask([(link, request)], within: limit)[0].get()
   }
 
+  /// Takes a node's lock.
+  @discardableResult
+  func open(_ path: String, through link: AgentLink) throws -> HostState {
+    guard case .host(let host) = try ask(link, to: .open(path: path, revision: ApplyProtocol.revision)) else {
+      throw CommandFailure.unexpectedResponse
+    }
+    return host
+  }
+
+  func contents(from link: AgentLink, for request: ApplyRequest) throws -> [UInt8] {
+    guard case .contents(let bytes) = try ask(link, to: request) else { throw CommandFailure.unexpectedResponse }
+    return bytes
+  }
+
   func pause(for time: Duration) { _ = wait(for: [], until: .now + time) }
 
   /// Closes all connections, and waits a moment until the agents have released their locks.
   func finish() {
-    let ready: [AgentLink] = links.filter { $0.isOpen && $0.isReady }
-    for link in links { link.isReady ? link.close() : link.abandon() }
+    let ready: [AgentLink] = links.filter { $0.isOpen && $0.isRoot }
+    for link in exchange(&links, with: []) { link.isRoot ? link.close() : link.abandon() }
     let deadline: ContinuousClock.Instant = .now + .seconds(5)
     for link in ready { _ = try? nextEvent(of: link, within: .seconds(5), until: deadline, isInterruptible: false) }
   }
@@ -115,6 +183,6 @@ final class Fleet {
     guard .now >= nextHeartbeat else { return }
     nextHeartbeat = .now + Self.heartbeatInterval
     // A failure shows at the next request.
-    for link in links where link.isReady { try? link.send(.heartbeat, by: .now) }
+    for link in links where link.isRoot { try? link.send(.heartbeat, by: .now) }
   }
 }

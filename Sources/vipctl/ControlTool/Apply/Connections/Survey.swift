@@ -13,24 +13,32 @@ struct Survey {
   private(set) var failures: [String: [String]] = [:]
   /// The nodes that are up, because vipctl has responded there.
   private(set) var responders: Set<String> = []
+  /// The nodes on whose address ssh has found a host, but could not log in.
+  private(set) var refusers: Set<String> = []
   /// The removed nodes that have since joined another cluster.
   private(set) var departed: [String] = []
   /// The names of all nodes that a file has, including the skipped ones.
   private(set) var known: [String] = []
 
   private let file: ClusterConfiguration
-  private let options: ApplyCommand
+  private let options: ApplyOptions
   private let fleet: Fleet
-  private let ownAddresses: Set<IPAddress> = Set(HostInterface.all().flatMap(\.addresses).map(\.ip))
+  private let ownAddresses: Set<IPAddress> = HostInterface.ownAddresses
+  private var hasDeniedLogin: Bool = false
 
-  init(for file: ClusterConfiguration, _ options: ApplyCommand, through fleet: Fleet) throws {
+  private typealias Entry = ClusterConfiguration.NodeEntry
+  private typealias Connection = (name: String, link: AgentLink)
+
+  init(for file: ClusterConfiguration, _ options: ApplyOptions, through fleet: Fleet) throws {
     self.file = file
     self.options = options
     self.fleet = fleet
     var entries: [ClusterConfiguration.NodeEntry] = file.nodes
     while !entries.isEmpty {
+      var wanted: [Entry] = entries.filter { !options.skip.contains($0.name.rawValue) }
+      let first: [Connection] = known.isEmpty ? try reachFirst(of: &wanted) : []
       known += entries.map(\.name.rawValue)
-      try connect(to: entries.filter { !options.skip.contains($0.name.rawValue) })
+      try open(first + reach(wanted))
       let oldFiles: [[UInt8]] = nodes.compactMap(\.before.file).uniqued
       let named: [ClusterConfiguration.NodeEntry] = oldFiles.flatMap { oldFile in
         ClusterFile.parse(bytes: oldFile, fileName: "").configuration?.nodes ?? []
@@ -40,65 +48,87 @@ struct Survey {
     }
   }
 
+  private func isThisHost(_ entry: Entry) -> Bool { !ownAddresses.isDisjoint(with: entry.addresses) }
+
+  /// Tries the login on one node before all get it. ssh's options do not reach a jump host, which would get empty
+  /// passwords for each node, and ban the admin.
+  private mutating func reachFirst(of entries: inout [Entry]) throws -> [Connection] {
+    guard let index = entries.firstIndex(where: { !isThisHost($0) }) else { return [] }
+    let name: String = entries[index].name.rawValue
+    let reached: [Connection] = try reach([entries.remove(at: index)])
+    guard reached.isEmpty, hasDeniedLogin else { return reached }
+    fleet.console.say((["\(name):"] + failures[name, default: []]).joined(separator: "\n  "))
+    throw CommandFailure(
+      "no node was changed, and no other was tried, because the login on \(name) is denied (see above)")
+  }
+
   /// Tries each node's name, which the admin's ssh configuration may know, and then its addresses.
-  private mutating func connect(to entries: [ClusterConfiguration.NodeEntry]) throws {
-    var pending: [(entry: ClusterConfiguration.NodeEntry, hosts: [String?])] = entries.map { entry in
-      let isThisHost: Bool = !ownAddresses.isDisjoint(with: entry.addresses)
-      return (entry, isThisHost ? [nil] : [entry.name.rawValue] + entry.addresses.map(\.description))
+  private mutating func reach(_ entries: [Entry]) throws -> [Connection] {
+    var pending: [(entry: Entry, hosts: ArraySlice<String?>)] = entries.map { entry in
+      (entry, isThisHost(entry) ? [nil] : [entry.name.rawValue] + entry.addresses.map(\.description))
     }
+    var reached: [Connection] = []
     while !pending.isEmpty {
       let started: [AgentLink] = try pending.map { node in
-        try fleet.start(AgentCommandLine(host: node.hosts[0], user: options.user))
+        try fleet.start(AgentCommandLine(host: node.hosts[node.hosts.startIndex], user: options.user))
       }
-      var remaining: [(entry: ClusterConfiguration.NodeEntry, hosts: [String?])] = []
-      for ((entry, hosts), link) in zip(pending, started) {
-        guard try !open(entry, through: link), hosts.count > 1 else { continue }
-        remaining.append((entry, Array(hosts.dropFirst())))
+      for ((entry, hosts), link) in zip(exchange(&pending, with: []), started) {
+        if try identifies(entry, through: link) {
+          reached.append((entry.name.rawValue, link))
+        } else if hosts.count > 1 {
+          pending.append((entry, hosts.dropFirst()))
+        }
       }
-      pending = remaining
+    }
+    return reached
+  }
+
+  private mutating func identifies(_ entry: Entry, through link: AgentLink) throws -> Bool {
+    let name: String = entry.name.rawValue
+    do {
+      guard try !fleet.awaitGreeting(from: link).isDisjoint(with: entry.addresses) else {
+        throw CommandFailure("this host does not have \(entry.addresses.map(\.description).inWords)")
+      }
+      failures[name] = nil
+      responders.insert(name)
+      return true
+    } catch {
+      try fleet.console.throwIfInterrupted()
+      if error is ApplyProtocol.Mismatch { responders.insert(name) }
+      // A name may lead to a stranger.
+      if link.isRefused, link.commandLine.host != name {
+        refusers.insert(name)
+        hasDeniedLogin = hasDeniedLogin || link.isLoginDenied
+      }
+      link.abandon()
+      failures[name, default: []].append("\(link.commandLine.host.map { "ssh \($0): " } ?? "")\(error)")
+      return false
     }
   }
 
-  /// - Returns: False if another way to the node is worth a try.
-  private mutating func open(_ entry: ClusterConfiguration.NodeEntry, through link: AgentLink) throws -> Bool {
-    let name: String = entry.name.rawValue
-    var isIdentified: Bool = false
-    var isOtherHost: Bool = false
-    do {
-      try fleet.awaitAgent(link)
-      guard case .host(let host) = try fleet.ask(link, to: .open(path: options.path, revision: ApplyProtocol.revision))
-      else {
-        throw CommandFailure.unexpectedResponse
+  private mutating func open(_ connections: [Connection]) throws {
+    let refusals: [String: any Error] = try fleet.becomeRoot(connections)
+    for (name, link) in connections {
+      do {
+        if let refusal = refusals[name] { throw refusal }
+        let node = ApplyNode(name, before: try fleet.open(options.path, through: link), under: file)
+        if node.role == .removed, node.otherCluster(than: file) != nil {
+          departed.append(name)
+          link.close()
+          continue
+        }
+        if let obstacle = node.obstacle(under: file, path: options.path) { throw CommandFailure(obstacle) }
+        nodes.append(node)
+        links[name] = link
+      } catch {
+        try fleet.console.throwIfInterrupted()
+        link.abandon()
+        failures[name] = ["\(error)"]
       }
-      guard !host.addresses.isDisjoint(with: entry.addresses) else {
-        isOtherHost = true
-        throw CommandFailure("this host does not have \(entry.addresses.map(\.description).inWords)")
-      }
-      isIdentified = true
-      failures[name] = nil
-      let node: ApplyNode = ApplyNode(name, before: host, under: file)
-      if node.role == .removed, node.otherCluster(than: file) != nil {
-        departed.append(name)
-        link.close()
-        return true
-      }
-      if let obstacle = node.obstacle(under: file, path: options.path) { throw CommandFailure(obstacle) }
-      nodes.append(node)
-      links[name] = link
-    } catch is Fleet.WrongPassword {
-      throw CommandFailure("no node was changed, because sudo on \(name) has rejected the password")
-    } catch {
-      try fleet.console.throwIfInterrupted()
-      let hasAgent: Bool = link.isReady && !isOtherHost
-      if hasAgent { responders.insert(name) }
-      link.abandon()
-      let way: String = isIdentified ? "" : link.commandLine.host.map { "ssh \($0): " } ?? ""
-      failures[name, default: []].append("\(way)\(error)")
     }
-    return isIdentified
   }
 }
 
 extension CommandFailure {
-  static let unexpectedResponse: CommandFailure = CommandFailure("its response does not fit the request")
+  static let unexpectedResponse = CommandFailure("its response does not fit the request")
 }

@@ -7,25 +7,30 @@ import NetworkTypes
 enum ApplyProtocol {
   static let revision: Int = 2
 
-  /// - Throws: Unless the other side has this revision.
-  static func require(_ other: Int?) throws {
-    guard other != revision else { return }
-    throw CommandFailure("it has another version of vipd than the host that runs `apply` (\(advice))")
+  struct Mismatch: Error, CustomStringConvertible {
+    let description: String =
+      "it has another version of vipd than the host that runs `apply` (finish the upgrade on all nodes and on that host first)"
   }
 
-  static let advice: String = "finish the upgrade on all nodes and on that host first"
+  static func require(_ other: Int?) throws(Mismatch) {
+    guard other == revision else { throw Mismatch() }
+  }
 }
 
 /// What the admin's vipctl asks of a node.
 enum ApplyRequest: Codable, Sendable {
-  /// Take the node's lock, and describe the host. This comes first, and only once.
+  /// Start an agent with sudo, which takes over the connection. Without a password, sudo does not ask for one.
+  case becomeRoot(hasPassword: Bool)
+  /// Take the node's lock, and describe the host. This is the first request to root, and comes only once.
   case open(path: String, revision: Int?)
+  /// Send the cluster file, even an invalid one.
+  case readFile
   /// Send the cluster key, for a new node.
   case readKey
   /// Try a file, without changing anything.
   case stage(Change)
-  /// Replace the cluster file with the staged one, and reload.
-  case install
+  /// Replace the cluster file with the staged one, add the cluster key if there is one, and reload.
+  case install(key: [UInt8]?)
   /// Describe the host. With `recheck`, the nodes first repeat their checks, and only newer evidence counts from then on.
   case observe(recheck: Bool)
   /// Keep the new file.
@@ -38,8 +43,8 @@ enum ApplyRequest: Codable, Sendable {
     var file: [UInt8]
     /// The file that its vipd runs, if that is not the one on its disk, and another node has it.
     var runningFile: [UInt8]?
-    /// The cluster key, if the node has none.
-    var key: [UInt8]?
+    /// Whether the cluster key comes with the installation.
+    var getsKey: Bool
     /// After this time, the admin's vipctl no longer waits for the trial or the reload.
     var timeLimit: Duration
     /// Whether the file is applied even if it makes things worse.
@@ -51,20 +56,31 @@ enum ApplyRequest: Codable, Sendable {
 
 /// What a node's agent answers.
 enum ApplyResponse: Codable, Sendable {
-  /// The agent runs as root. It says so unasked.
-  case ready(revision: Int?)
+  /// The agent has started. It says so unasked.
+  case ready(revision: Int?, Greeting?)
+  /// sudo wants a password, or another one.
+  case needsPassword
+  /// sudo reads the next line as the password. The response follows.
+  case awaitsPassword
   case host(HostState)
-  case key([UInt8])
+  case contents([UInt8])
   case trial(Trial)
   case done
   case failure(String)
 }
 
+/// What an agent can tell before it is root, so that a password goes only to the right host.
+struct Greeting: Codable, Sendable {
+  var isRoot: Bool
+  var addresses: Set<IPAddress>
+}
+
 /// What a node has at one moment.
 struct HostState: Codable, Sendable {
-  var addresses: Set<IPAddress> = []
   /// The digest of the cluster file on disk; nil if there is none.
   var digest: String?
+  /// For how long that file has been unchanged.
+  var fileAge: Duration?
   /// The file itself, if it is valid, and only root can have written it. Only the response to `open` has it.
   var file: [UInt8]?
   /// The cluster of that file, whoever has written it.
@@ -96,7 +112,7 @@ struct HostState: Codable, Sendable {
 struct Trial: Codable, Sendable {
   /// Nil if vipd is not running there.
   var plan: ReloadPlan?
-  /// The new hooks and alerts whose programs cannot run there.
+  /// The new scripts that cannot run there.
   var brokenScripts: [String] = []
   /// Without a running vipd: what speaks against the file's addresses.
   var addressRefusals: [String] = []

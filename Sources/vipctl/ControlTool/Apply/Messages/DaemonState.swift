@@ -39,7 +39,7 @@ struct DaemonState: Codable, Sendable {
   var digest: String
   var membership: Membership
   var keyFingerprint: String?
-  /// The nodes that send hellos, or hold an address.
+  /// The nodes whose hellos arrive, which proves a shared key.
   var liveNodes: [String] = []
   var routers: [Router] = []
   var hooks: [HookStatus] = []
@@ -61,7 +61,7 @@ extension DaemonState {
     self.init(
       node: status.node, path: status.configuration.file, digest: status.configuration.digest, membership: membership,
       keyFingerprint: status.fingerprint, hooks: status.hooks)
-    liveNodes = status.nodes.filter(\.isAlive).map(\.node) + addresses.flatMap(\.holders)
+    liveNodes = status.nodes.filter(\.isAlive).map(\.node)
     routers = addresses.map(Router.init)
     isReady = status.health.isHealthy && status.drain == nil && addresses.allSatisfy { $0.isReady && $0.state >= .held }
     guard let recheck else { return }
@@ -102,9 +102,10 @@ struct Membership: Codable, Sendable {
 }
 
 extension Membership {
+  /// Link-local virtual addresses prove nothing, because each link has its own.
   init(of file: ClusterConfiguration, onHostWith own: Set<String>) {
     self.init(
-      cluster: file.name, virtualAddresses: Set(file.virtualRouters.flatMap(\.addresses).map(\.ip.description)),
+      cluster: file.name, virtualAddresses: Set(file.virtualAddresses.filter { !$0.isLinkLocal }.map(\.description)),
       otherNodes: Set(file.nodes.flatMap(\.addresses).map(\.description)).subtracting(own))
   }
 }

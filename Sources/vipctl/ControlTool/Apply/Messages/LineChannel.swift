@@ -46,6 +46,17 @@ struct LineChannel {
     return .message(message)
   }
 
+  /// Waits for the next line, however long that takes; nil at the end.
+  mutating func nextText() throws -> String? {
+    while true {
+      switch try next(ApplyResponse.self) {
+      case .text(let text): return text
+      case .message, .nothing: _ = Self.wait(for: POLLIN, on: [descriptor], until: .now + .seconds(60))
+      case .end: return nil
+      }
+    }
+  }
+
   static func send(_ message: some Encodable, to descriptor: CInt, by deadline: ContinuousClock.Instant) throws {
     // A profile's last line may lack its end.
     try write([newline] + prefix + JSON.line(message).utf8 + [newline], to: descriptor, by: deadline)

@@ -75,7 +75,9 @@ extension [ApplyNode] {
   }
 
   /// Whether a vipd hears this node, or sees it hold an address.
-  func isAlive(_ name: String) -> Bool { contains { $0.before.daemon?.liveNodes.contains(name) == true } }
+  func isAlive(_ name: String) -> Bool { liveNodes.contains(name) }
+
+  var liveNodes: [String] { compactMap(\.before.daemon).flatMap { $0.liveNodes + $0.routers.flatMap(\.holders) } }
 
   /// The nodes that have another file than `node`, as after a hotfix there; empty if more nodes share its file than any other.
   ///
@@ -88,6 +90,27 @@ extension [ApplyNode] {
     guard let own = groups[digest(of: node)] else { return [] }
     let others: [[ApplyNode]] = groups.filter { $0.key != digest(of: node) }.map(\.value)
     return others.contains { $0.count >= own.count } ? others.joined().map(\.name).sorted() : []
+  }
+
+  /// Whether a node has no key file, and runs with no key, or with one that the cluster does not share.
+  func lacksKey(_ node: ApplyNode) -> Bool {
+    guard node.role != .removed, node.before.keyFingerprint == nil else { return false }
+    return node.before.daemon?.keyFingerprint == nil || hasOtherKey(node, than: keyDonor?.before.keyFingerprint)
+  }
+
+  /// During a rotation, nodes with different first keys still hear each other.
+  func hasOtherKey(_ node: ApplyNode, than fingerprint: String?) -> Bool {
+    let donor: String? = keyDonor?.name
+    let hearsDonor: Bool = node.name != donor && node.before.daemon?.liveNodes.contains { $0 == donor } == true
+    let own: String? = node.before.daemon?.keyFingerprint ?? node.before.keyFingerprint
+    return fingerprint != nil && fingerprint != own && !hearsDonor
+  }
+
+  /// The nodes whose file has changed since an editor got `original`, `time` ago. If none has it any more, that is all.
+  func withFileChanged(since original: String, _ time: Duration, besides newDigest: String) -> [String] {
+    let others: [ApplyNode] = filter { ![nil, original, newDigest].contains($0.before.digest) }
+    let isGone: Bool = !contains { $0.before.digest == original }
+    return others.filter { isGone || ($0.before.fileAge ?? time) < time }.map(\.name).sorted()
   }
 
   /// The node whose key file the nodes without a key get: one that runs with that key, or else any that has one.

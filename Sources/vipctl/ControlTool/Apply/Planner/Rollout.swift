@@ -12,7 +12,8 @@ struct Rollout: Sendable {
   enum Step: Sendable, Equatable {
     case install(on: String)
     case observe([String], recheck: Bool)
-    case commit(on: String)
+    /// On all nodes at once, so that a kill is unlikely to come between.
+    case commit(on: [String])
     case restore(on: String)
     case end
   }
@@ -64,7 +65,7 @@ struct Rollout: Sendable {
     case (.installing, let node?): .install(on: node.name)
     case (.settlingNode, let node?):
       .observe(node.leftRouters.isEmpty ? [node.name] : nodes.map(\.name), recheck: false)
-    case (.committing, let node?): .commit(on: node.name)
+    case (.committing, _): .commit(on: queue.map(\.name))
     case (.restoring, let node?): .restore(on: node.name)
     }
   }
@@ -86,20 +87,23 @@ struct Rollout: Sendable {
   mutating func record(_ outcome: Outcome, at now: Duration) {
     if case .installing = phase { touched.append(queue[0]) }
     switch (phase, outcome) {
-    case (.restoring, .failed(let cause)): messages.append("The rollback has failed on \(cause)")
-    case (.committing, .failed(let cause)) where queue.count < touched.count:
+    case (.restoring, .failed(let cause)):
+      messages.append("The rollback has failed on \(cause)")
+      queue.removeFirst()
+    case (.committing, .failed(let cause)):
       // Other nodes can no longer go back. This one does so by itself, unless the commit has reached it.
       failure = cause
       messages.append(cause)
+      queue = []
     case (_, .failed(let cause)): return rollBack(because: cause)
     case (.installing, _): return begin(.settlingNode, at: now)
     case (.settlingNode, .observed(let daemons)): return judgeNode(queue[0], daemons, at: now)
     case (.settlingCluster(let hasRechecked), .observed(let daemons)):
       return judgeCluster(daemons, hasRechecked: hasRechecked, at: now)
     case (.settlingNode, .done), (.settlingCluster, .done): return
-    case (.committing, _), (.restoring, _): break
+    case (.committing, _): queue = []
+    case (.restoring, _): queue.removeFirst()
     }
-    queue.removeFirst()
   }
 
   private mutating func begin(_ next: Phase, at now: Duration) {

@@ -1,0 +1,45 @@
+import Configuration
+import ConfigurationFiles
+import Glibc
+import HostTools
+import SystemPackage
+import TextOutput
+
+/// The admin's private copy of a cluster file, in a directory of its own, where the editor keeps its backups too.
+struct Draft {
+  private let directory: String
+
+  var path: String { directory + "/vipd.yaml" }
+
+  /// /var/tmp outlasts a reboot.
+  init(_ contents: [UInt8]) throws {
+    let parent: String = Terminal.variable("TMPDIR") ?? "/var/tmp"
+    var template: [CChar] = Array("\(parent)/vipctl-edit.XXXXXX".utf8CString)
+    guard mkdtemp(&template) != nil else { throw CommandFailure("\(parent): \(systemError(errno))") }
+    directory = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
+    do {
+      try NewFile(contents: contents, permissions: .ownerReadWrite).write(to: path)
+      // The directory comes last, so that its new owner cannot replace the file with a link before.
+      guard let admin = Admin.sudoUser else { return }
+      guard chown(path, admin.id, admin.group) == 0, chown(directory, admin.id, admin.group) == 0 else {
+        throw Errno(rawValue: errno)
+      }
+    } catch let error as Errno {
+      remove()
+      throw CommandFailure("\(path): \(systemError(error.rawValue))")
+    }
+  }
+
+  func contents() throws -> [UInt8] { try ClusterFile.bytes(ofFileAt: path) }
+
+  /// Runs the admin's editor. The variable may have options, so a shell reads it, but not the path.
+  func edit() throws {
+    let chosen: [String] = ["VISUAL", "EDITOR"].compactMap(Admin.variable).filter { !$0.isEmpty }
+    let editor: String = chosen.first ?? (access("/usr/bin/editor", X_OK) == 0 ? "editor" : "vi")
+    guard try ChildProcess(Admin.command(["/bin/sh", "-c", "\(editor) \"$1\"", "sh", path])).wait() == .exited(0) else {
+      throw CommandFailure("no node was changed, because the editor has failed: \(editor) (see VISUAL and EDITOR)")
+    }
+  }
+
+  func remove() { _ = try? ChildProcess(["rm", "-rf", "--", directory]).wait() }
+}
