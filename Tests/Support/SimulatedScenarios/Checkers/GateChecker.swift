@@ -108,7 +108,7 @@ struct GateChecker: Checker {
     while simulation.next(until: before.now + Self.handoverTime) != nil {
       // A later failover must not hide an outage.
       for index in services.indices where !services[index].isOnFaultyNode {
-        services[index].holders = simulation.holders(of: services[index].vrid)
+        services[index].follow(simulation)
       }
     }
     admittedMoves += services.count { $0.holders != before.holders(of: $0.vrid) }
@@ -118,13 +118,24 @@ struct GateChecker: Checker {
   /// Where the addresses of a virtual router are, and what was wrong with each node when the gate admitted the command.
   private struct Service: CustomStringConvertible {
     let vrid: VRID
-    let faults: [String: [Simulation.Fault]]
-    var holders: [String]
+    private var faults: [String: [Simulation.Fault]]
+    private(set) var holders: [String]
 
     init(of vrid: VRID, in simulation: Simulation) {
       self.vrid = vrid
       faults = simulation.faults(in: vrid)
       holders = simulation.holders(of: vrid)
+    }
+
+    /// Notes where the addresses are now. A check may have recovered before its node got them.
+    mutating func follow(_ simulation: Simulation) {
+      let previous: [String] = exchange(&holders, with: simulation.holders(of: vrid))
+      for node in holders where !previous.contains(node) {
+        let present: [Simulation.Fault] = simulation.faults(in: vrid)[node, default: []]
+        faults[node]?.removeAll { fault in
+          if case .failingCheck = fault { !present.contains(fault) } else { false }
+        }
+      }
     }
 
     var isUp: Bool { holders.contains { faults[$0, default: []].isEmpty } }
