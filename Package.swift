@@ -286,7 +286,7 @@ let firstTier: [Target] = [
     [
       "Daemon", "Watches", "Failover", "Peers", "CLinux", "ProblemTypes", "RouterTypes", "VRRP", "Configuration",
       "ControlAPI",
-      "ConfigurationFiles", "Status", "HealthChecks", "HookScheduling", logging, systemPackage,
+      "ConfigurationFiles", "Status", "HealthChecks", "HookScheduling", "LinuxNetwork", logging, systemPackage,
     ]
       + support + nio,
     exclude: ["example-key"]),

@@ -1,6 +1,7 @@
 import Configuration
 import ControlAPI
 import HealthChecks
+import TextOutput
 
 /// Judges the first result of a health check that a new cluster file adds, changes, or makes stricter.
 struct CheckTrial {
@@ -33,8 +34,16 @@ struct CheckTrial {
     ReloadPlan.Check(name: check.name.rawValue, passes: passes, text: "tracker \(check.name) \(verdict)")
   }
 
+  private var redirectWarning: String? {
+    guard case .http(let http) = check.kind,
+      let site = report?.redirect.flatMap(ClusterConfiguration.HTTPCheck.init(url:))
+    else { return nil }
+    let harm: String = "only on a redirect, which the proxy also sends while the site is down"
+    return printable("\(harm) (\(http.cure(forRedirectTo: site)))")
+  }
+
   private var verdict: String {
-    if passes { return "passes" }
+    if passes { return redirectWarning.map { "passes, but \($0)" } ?? "passes" }
     var detail = report?.detail ?? "it has no result"
     let hasKnownCause: Bool = report?.isHelperFault == true || report?.needsNoPrivileges == true
     if !hasKnownCause, let advice = check.privilegeAdvice { detail += " (\(advice))" }

@@ -38,6 +38,16 @@ struct InitTests {
     }
   }
 
+  @Test("Each node checks a site's port on itself, and a host that is missing among its neighbors gets a note")
+  func slips() async throws {
+    try await Testbed.with(.lan(nodes: 1)) { testbed in
+      let others = ["10.0.10.39/24", "--nodes", "10.0.10.32,10.0.10.33", "--check", "tcp=www.example.com:443"]
+      let result = try initialize(others, on: testbed["n1"])
+      #expect(result.status.isSuccess && result.output.contains("(10.0.10.31) is not one of the nodes"), "\(result)")
+      #expect(try testbed["n1"].shell("cat /run/new/vipd.yaml").contains(#"{tcp: "127.0.0.1:443"}"#))
+    }
+  }
+
   @Test(
     "The README's command writes the README's cluster, and `--keep-connections` adds the optional lines",
     arguments: [3, 2], [false, true])

@@ -91,13 +91,19 @@ struct ReloadTrialTests {
 
       let newcomer = "nodes:\n  - {name: n0, address: 10.0.10.30, priority: 250}\n"
       try cluster.write(text: ClusterFile().text(for: cluster.testbed.layout).replacing("nodes:\n", with: newcomer))
-      #expect(try cluster.plan(on: "n2", exitCode: 1).moves == ["ingress would move from n1 to n0"])
+      #expect(
+        try cluster.plan(on: "n2", exitCode: 1).moves == [
+          "ingress would move from n1 to n0, once all nodes have this file"
+        ])
 
       file.routers[0].more = ["preempt: true"]
       try cluster.write(file)
       #expect(try cluster.plan(on: "n1", exitCode: 1).settings.contains("node n1: priority 200 → 100"))
       for node in ["n1", "n2"] {
-        #expect(try cluster.plan(on: node, exitCode: 1).moves == ["ingress would move from n1 to n2"])
+        #expect(
+          try cluster.plan(on: node, exitCode: 1).moves == [
+            "ingress would move from n1 to n2, once all nodes have this file"
+          ])
         let status = try cluster.status(node)
         #expect(status.configuration.rejected == nil && status.trackers.isEmpty)
       }

@@ -279,8 +279,12 @@ struct KeepalivedConversionTests {
         message: "notify_master_rx_lower_pri: not carried over", text: "vrid: 12"),
       Difference(
         testDescription: "a shell command", keys: "track_script {\n a\n }",
-        more: "vrrp_script a {\n script \"curl -s localhost || exit 1\"\n weight -101\n}",
-        message: "'|| exit 1': left out", text: #"script: [/usr/bin/env, curl, "-s", localhost]"#),
+        more: "vrrp_script a {\n script \"curl -f localhost || exit 1\"\n weight -101\n}",
+        message: "'|| exit 1': left out", text: #"script: [/usr/bin/env, curl, "-f", localhost]"#),
+      Difference(
+        testDescription: "a curl that passes on 502", keys: "track_script {\n a\n }",
+        more: "vrrp_script a {\n script \"/bin/bash -c 'curl -s localhost'\"\n weight -101\n}",
+        message: "curl succeeds with any HTTP status", text: "curl -s localhost"),
       Difference(
         testDescription: "another link", keys: "track_interface {\n eth1 weight -101\n }", message: "",
         text: "interface: eth1"),

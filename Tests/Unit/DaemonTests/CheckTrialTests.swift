@@ -52,4 +52,15 @@ struct CheckTrialTests {
     report.needsNoPrivileges = isMissing
     #expect(CheckTrial(check: check, report: report).result.text.contains("root: true") == !isMissing)
   }
+
+  @Test("A check that passes only on a redirect gets a remark, and is no reason to refuse")
+  func redirect() throws {
+    let file = Harness.clusterFile(keys: ["track: [app]"], more: "trackers: {app: {http: 'http://127.0.0.1/'}}")
+    let check = try ClusterFile.parse(text: file, fileName: "vipd.yaml").get().trackers[0]
+    var report = TrackerReport(pending: check)
+    report.isUp = true
+    report.redirect = "https://www.example.com/"
+    let trial = CheckTrial(check: check, report: report)
+    #expect(trial.result.text.contains(/only on a redirect.*`host: www.example.com`/) && !trial.makesThingsWorse)
+  }
 }

@@ -361,6 +361,17 @@ struct EngineTrackerTests {
     try await server.close()
   }
 
+  @Test("docker with a container: one that Podman 6 is stopping fails, although it is listed as running")
+  func podmanStopping() async throws {
+    let directory = try TemporaryDirectory()
+    let list = #"[{"Id":"only-container","Names":["/web"],"State":"running","Status":"Stopping"}]"#
+    let server = try await engine(directory) { .answer(200, $0.hasPrefix("/containers/json") ? list : "") }
+    let check = ClusterConfiguration.DockerCheck(
+      socket: "\(directory.path)/\(Self.socket)", workload: .container("web"))
+    #expect(try await firstReport(.docker(check)).isUp == false)
+    try await server.close()
+  }
+
   @Test(
     "docker with a container: the last health stands while the request for details fails or hangs",
     arguments: [("unhealthy", false), ("healthy", true), ("", true)], [false, true])

@@ -79,7 +79,9 @@ import Watches
   @Test("A shell's line is neither on its command line, where pgrep would find it, nor in its environment")
   func hiddenShellLine() async throws {
     let line = "cat /proc/$$/cmdline | grep -q nginx || env | grep -q nginx"
-    for check in [shell(line), program("/bin/bash", ["-ec", line])] {
+    for check in [
+      shell(line), program("/bin/bash", ["-ec", line]), program("/bin/bash", ["-o", "errexit", "-c", line]),
+    ] {
       #expect(try await firstReport(check).detail == "exit status 1 as user \(Account.ownName)")
     }
     let withArguments = program("/bin/sh", ["-c", "# a comment\necho \"$0 $1\" 'a  $b'", "zero", "one"])

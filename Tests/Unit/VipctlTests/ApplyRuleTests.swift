@@ -136,7 +136,7 @@ struct ApplyRuleTests {
     var broken = Self.host(1)
     broken.daemon?.routers[0].fault = isForced ? nil : "unhealthy"
     var rollout = rollout(of: [ApplyNode("n1", before: broken, under: file)], isForced: isForced)
-    #expect(play(&rollout, change: { $1.routers[0].fault = "unhealthy" }).last == .commit(on: ["n3", "n2", "n1"]))
+    #expect(play(&rollout, change: { $1.routers[0].fault = "unhealthy" }).last == .commit(on: ["n1"]))
   }
 
   @Test(
@@ -156,7 +156,7 @@ struct ApplyRuleTests {
         daemon.routers[0].fault = after.rawValue
         daemon.routers[0].state = after
       })
-    #expect(steps.last == (commits ? .commit(on: ["n3", "n2", "n1"]) : .restore(on: "n1")))
+    #expect(steps.last == (commits ? .commit(on: ["n1"]) : .restore(on: "n1")))
   }
 
   @Test("An earlier fault does not excuse the loss of an address that answered", arguments: [true, false])

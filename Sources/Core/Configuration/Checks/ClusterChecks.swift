@@ -36,6 +36,7 @@ struct ClusterChecks {
     checkVRIDs()
     for (router, yaml) in zip(cluster.virtualRouters, routerEntries) {
       diagnostics.add(VirtualRouterChecks.diagnostics(of: router, at: yaml, in: cluster))
+      diagnostics.checkHooks(router.notify, at: yaml["notify"])
     }
     checkAlerts()
     checkControl()
@@ -45,6 +46,7 @@ struct ClusterChecks {
     for (alert, place) in zip(cluster.alerts, root.entries(of: "alerts")) {
       guard let request = alert.request else { continue }
       diagnostics.checkRequest(request, at: place["http"], senders: cluster.nodes.map(\.name))
+      diagnostics.checkAlert(request, at: place["http"])
     }
   }
 
@@ -87,8 +89,12 @@ struct ClusterChecks {
     for (tracker, yaml) in zip(cluster.trackers, root.entries(of: "trackers")) {
       diagnostics.add(
         NameChecks.references(tracker.nodes, in: yaml["nodes"], known: cluster.nodes.map(\.name), noun: "node"))
-      if case .script(let script) = tracker.kind, let mistake = ShellLineMistake(in: script) {
-        diagnostics.error(mistake.message, at: yaml["script"], hint: mistake.cure)
+      if case .script(let script) = tracker.kind, let mistake = ShellLineMistake(in: script.command) {
+        if mistake == .curlIgnoresStatus {
+          diagnostics.warn(mistake.message, at: yaml["script"], hint: mistake.cure)
+        } else {
+          diagnostics.error(mistake.message, at: yaml["script"], hint: mistake.cure)
+        }
       }
       if case .http(let check) = tracker.kind, !check.isSecure, !check.verifies {
         diagnostics.warn("'verify' has no effect without https", at: yaml["http"]?["verify"]?.keyPosition)

@@ -31,7 +31,9 @@ public struct ProgramChecks {
       let position = script.origin.command(in: root)?.position
       let risk =
         script.isTracker
-        ? ["a reload accepts this file, and the check may then move the address, or miss a failure"] : []
+        ? [
+          "a reload refuses a new check that fails; after a restart, the check may move the address, or miss a failure"
+        ] : []
       for finding in examine(script) {
         switch finding {
         case .cannotWork(let cause, let advice):

@@ -1,56 +1,68 @@
 import TextOutput
 
-/// A well-known mistake in a command line for /bin/sh, with which a check's result does not depend on its service.
+/// A well-known mistake in a check's command, with which its result does not depend on its service.
 ///
-/// This recognizes the usual spellings, and does not parse the shell's language. A mistake is an error in the cluster
+/// This recognizes the usual spellings, and does not parse the shell's language. Most mistakes are errors in the cluster
 /// file, so a line counts as correct if there is any doubt.
-enum ShellLineMistake: Sendable {
+public enum ShellLineMistake: Sendable {
   /// `curl … &>/dev/null`
   case bashRedirection
   /// `ps aux | grep nginx`
   case grepFindsItself
   /// `timeout 2 pgrep -f nginx`
   case pgrepFindsTimeout
+  /// `curl -s http://127.0.0.1/`. An admin may mean that any response will do.
+  case curlIgnoresStatus
 
-  init?(in script: ClusterConfiguration.ScriptCheck) {
-    if let line = ScriptCommand(script.command).shellLine {
-      self.init(in: line)
-    } else if Command(script.command).searchesOwnTimeout {
+  public init?(in words: [String]) {
+    let script = ScriptCommand(words)
+    let command = Command(Array(script.program))
+    if let line = script.shellLine {
+      self.init(inLine: line, isPOSIX: ["sh", "dash"].contains(command.program))
+    } else if command.searchesOwnTimeout {
       self = .pgrepFindsTimeout
+    } else if command.ignoresHTTPStatus {
+      self = .curlIgnoresStatus
     } else {
       return nil
     }
   }
 
-  private init?(in line: String) {
+  /// - Parameter isPOSIX: whether the shell lacks bash's extensions.
+  public init?(inLine line: String, isPOSIX: Bool) {
     // A here-document may be meant for another shell.
     guard !line.contains("<<") else { return nil }
     let code: String = Self.maskingQuotes(in: line).replacing("|\n", with: "|")
     let pipelines: [[Command]] = code.split(separator: pipelineEnd).map { $0.split(separator: "|").map { Command($0) } }
-    if code.contains("&>") {
+    if isPOSIX, code.contains("&>") {
       self = .bashRedirection
     } else if pipelines.contains(where: Self.searchesOwnGrep), !code.contains(comparisonThatAllowsForGrep) {
       self = .grepFindsItself
     } else if pipelines.joined().contains(where: \.searchesOwnTimeout) {
       self = .pgrepFindsTimeout
+    } else if pipelines.joined().contains(where: \.ignoresHTTPStatus), pipelines.joined().allSatisfy(\.examinesNothing)
+    {
+      self = .curlIgnoresStatus
     } else {
       return nil
     }
   }
 
-  var message: String {
+  public var message: String {
     switch self {
     case .bashRedirection: "/bin/sh reads '&>' as the start of a background job, so the command's result is lost"
     case .grepFindsItself: "grep finds itself in the output of ps, so this check does not notice a dead service"
     case .pgrepFindsTimeout: "pgrep -f finds the timeout command, so this check does not notice a dead service"
+    case .curlIgnoresStatus: "curl succeeds with any HTTP status, so this check passes on a proxy's 502"
     }
   }
 
-  var cure: String {
+  public var cure: String {
     switch self {
     case .bashRedirection: "write '>/dev/null 2>&1'"
     case .grepFindsItself: "use a 'process' tracker, or put the pattern's first letter in brackets: '[n]ginx'"
     case .pgrepFindsTimeout: "remove that command, and set the tracker's 'timeout'"
+    case .curlIgnoresStatus: "add '--fail', or use an 'http' tracker"
     }
   }
 
@@ -120,6 +132,20 @@ private struct Command {
     guard ["grep", "egrep", "fgrep"].contains(program), operands.count == 1 else { return false }
     let hasLongOption: Bool = arguments.contains { $0.hasPrefix("--") && !Self.harmlessOptions.contains($0) }
     return Self.isPlain(operands[0]) && options.allSatisfy("-ceEFiqsw".contains) && !hasLongOption
+  }
+
+  /// Whether this is a curl that asks a web server, without `--fail`, and without a file that could have that option.
+  var ignoresHTTPStatus: Bool {
+    if program == "timeout" { return Command(Array(arguments.drop { $0.baseName != "curl" })).ignoresHTTPStatus }
+    guard program == "curl", !options.contains(where: "fK".contains) else { return false }
+    return !arguments.contains { word in
+      let hasOtherScheme: Bool = word.contains("://") && !word.lowercased().hasPrefix("http")
+      return hasOtherScheme || ["--fail", "--fail-with-body", "--config"].contains(word)
+    }
+  }
+
+  var examinesNothing: Bool {
+    ["curl", "exit", "echo", "sleep", "set", "fi", "}", ""].contains(program) || ignoresHTTPStatus
   }
 
   var searchesOwnTimeout: Bool {

@@ -29,6 +29,8 @@ extension ClusterConfiguration {
       "address", "addresses", "cluster", "from", "node", "peer", "reason", "role", "virtual_router",
     ]
 
+    static let alertPlaceholders: [String] = ["status", "level", "holders", "cluster", "node"]
+
     /// The server, for messages. It has the marks that hide it from the HTTP port, because some services give each
     /// endpoint a secret host name. The URL's path is never shown.
     public var destination: String { ProgramOutput.quoted(url.authority) }
@@ -38,9 +40,11 @@ extension ClusterConfiguration {
       template.replacing(placeholder) { match in value(String(match.1)) }
     }
 
-    /// The names of the placeholders in the URL, the body, and the headers.
+    /// The texts that may have placeholders.
+    var templates: [String] { [url.target, body ?? ""] + headers.values.sorted() }
+
     var usedPlaceholders: [String] {
-      ([url.target, body ?? ""] + headers.values.sorted()).flatMap { text in
+      templates.flatMap { text in
         text.matches(of: placeholder).map { String($0.1) }
       }
     }

@@ -50,6 +50,31 @@ public struct ScriptCommand: Sendable, Hashable {
     character.isWhitespace || ";|&()<>`'\"".contains(character)
   }
 
-  /// What `shell: true` has given to the shell; nil for other commands.
-  var shellLine: String? { words.starts(with: ["/bin/sh", "-c"]) ? words.dropFirst(2).first : nil }
+  // MARK: A shell's line
+
+  private static let shells: Set<String> = ["sh", "dash", "bash", "ash", "ksh", "mksh", "zsh"]
+
+  /// The program that does the work, and its arguments: the words after an `env` that only sets variables.
+  var program: ArraySlice<String> {
+    guard ["env", "busybox"].contains(words.first?.baseName) else { return words[...] }
+    return words.dropFirst().drop { $0.contains("=") && !$0.hasPrefix("-") }
+  }
+
+  /// Which word a shell runs because of `-c`: the first one after its options. Nil for other commands. sh(1)
+  public var indexOfShellLine: Int? {
+    guard let shell = program.first, Self.shells.contains(shell.baseName) else { return nil }
+    var rest: ArraySlice<String> = program.dropFirst()
+    var hasLine: Bool = false
+    while let option = rest.first, option.hasPrefix("-") || option.hasPrefix("+") {
+      rest.removeFirst()
+      if option == "--" { break }
+      let letters: String = option.hasPrefix("--") ? "" : option
+      hasLine = hasLine || letters.contains("c")
+      // As in `-o pipefail`.
+      rest = rest.dropFirst(["--rcfile", "--init-file"].contains(option) ? 1 : letters.count(where: "oO".contains))
+    }
+    return hasLine ? rest.indices.first : nil
+  }
+
+  var shellLine: String? { indexOfShellLine.map { words[$0] } }
 }

@@ -58,6 +58,16 @@ struct Diagnostics: Error {
     }
   }
 
+  /// Returns the result of `read`. A hint that is not nil explains its errors better than their own.
+  static func replacingHints<Value>(with hint: String?, _ read: () throws -> Value) throws -> Value {
+    do {
+      return try read()
+    } catch var diagnostics as Diagnostics where hint != nil {
+      for index in diagnostics.all.indices { diagnostics.all[index].hint = hint }
+      throw diagnostics
+    }
+  }
+
   func throwIfAny() throws {
     guard all.isEmpty else { throw self }
   }

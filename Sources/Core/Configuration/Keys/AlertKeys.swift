@@ -26,6 +26,6 @@ extension ClusterConfiguration.Program {
 
 extension ClusterConfiguration.Request {
   static let alertKeys = mapping(
-    at: "alerts.http", title: "Alert request options", placeholders: ["status", "level", "holders", "cluster", "node"],
+    at: "alerts.http", title: "Alert request options", placeholders: alertPlaceholders,
     exampleBody: #"'{"text": "${status}"}'"#)
 }

@@ -81,7 +81,10 @@ extension Format {
   /// A list. The brackets around a single scalar may be left out: `200` means `[200]`.
   static func list<Element>(of format: Format<Element>) -> Format where Value == [Element] {
     Format { node in
-      if node.text != nil { return [try format.read(node)] }
+      if let text = node.text {
+        let hint: String? = text.contains(",") ? "put brackets around a list: \(node.key): [A, B]" : nil
+        return [try Diagnostics.replacingHints(with: hint) { try format.read(node) }]
+      }
       let values = try node.readElements(format.read)
       if values.isEmpty { throw node.error("'\(node.key)' is empty") }
       return values
@@ -95,7 +98,9 @@ extension Format {
     Format { node in
       if case .mapping = node.content { return try mapping.read(node) }
       var value = mapping.defaults
-      try mapping.keys[0].read(node, &value)
+      try Diagnostics.replacingHints(with: node.text.flatMap(mapping.blankHint)) {
+        try mapping.keys[0].read(node, &value)
+      }
       return value
     } write: { value in
       let lines = mapping.lines(for: value)
@@ -182,9 +187,12 @@ extension Format<Duration> {
     .text(
       "a duration from \(range.lowerBound.written) to \(range.upperBound.written)",
       hint: { text in
-        !text.allSatisfy { $0.isNumber || $0 == "." }
-          ? "the units are ms, s, m, and h, one at a time: '90s', not '1m30s'"
-          : "add the unit: '\(text)s' or '\(text)ms'"
+        if text.allSatisfy({ $0.isNumber || $0 == "." }) { return "add the unit: '\(text)s' or '\(text)ms'" }
+        guard Duration(written: text) != nil else {
+          return "the units are ms, s, m, and h, one at a time: '90s', not '1m30s'"
+        }
+        guard text.hasSuffix("m"), let short = Duration(written: text + "s"), range.contains(short) else { return nil }
+        return "'m' means minutes; for milliseconds, write '\(text)s'"
       },
       parse: { text in
         guard let duration = Duration(written: text), range.contains(duration) else { return nil }
@@ -200,8 +208,10 @@ extension Format {
   static func name<Named>() -> Format where Value == Name<Named> {
     .text(
       "up to 64 letters, digits, '.', '_', and '-'",
-      hint: { _ in
-        "start with a letter or a digit"
+      hint: { text in
+        if text.first?.isASCIIAlphanumeric != true { return "start with a letter or a digit" }
+        return text.contains(where: \.isWhitespace)
+          ? "a name has no blanks; in a list, separate names with commas" : nil
       },
       parse: { text in
         Name(text)

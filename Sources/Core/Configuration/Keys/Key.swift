@@ -75,11 +75,11 @@ struct Mapping<Target: Sendable>: Sendable {
     var diagnostics = Diagnostics()
     var suggested: Set<String> = []
     for value in try values(in: node) where !keys.contains(where: { $0.name == value.key }) {
-      let nearest = NearestWord.to(value.key, among: keys.map(\.name))
+      let nearest = keyWithoutBlank(in: value.key) ?? NearestWord.to(value.key, among: keys.map(\.name))
       if let nearest { suggested.insert(nearest) }
       diagnostics.error(
         "unknown key \(value.key.quoted)", at: value.keyPosition,
-        hint: TypingMistake.hint(for: value.key) ?? hint(for: value.key, nearest: nearest))
+        hint: TypingMistake.hint(for: value.key) ?? blankHint(for: value.key) ?? hint(for: value.key, nearest: nearest))
     }
     for key in keys {
       let example = "for example: \(key.name): \(key.example)"
@@ -98,7 +98,32 @@ struct Mapping<Target: Sendable>: Sendable {
   private func values(in node: YAMLNode) throws -> [YAMLNode] {
     if case .mapping(let values) = node.content { return values }
     if node.isEmpty { return [] }
-    throw node.mismatch("a mapping (key: value)", hint: keys.first.map { "for example: \($0.name): \($0.example)" })
+    let example: String? = keys.first.map { "for example: \($0.name): \($0.example)" }
+    throw node.mismatch("a mapping (key: value)", hint: node.text.flatMap(blankHint) ?? example)
+  }
+
+  /// YAML reads `tcp:443` as one word.
+  func blankHint(for word: String) -> String? {
+    keyWithoutBlank(in: word).map { "write a colon and a blank after the key: '\($0): …'" }
+  }
+
+  private func keyWithoutBlank(in word: String) -> String? {
+    keys.map(\.name).first { (word.hasPrefix("\($0):") || word.hasPrefix("\($0)=")) && !word.hasPrefix("\($0)://") }
+  }
+
+  /// Where a key belongs that other mappings have: those next to this one, if there are any.
+  private func placementHint(for word: String) -> String? {
+    let own: [Substring] = path.split(separator: ".")
+    let homes: [[Substring]] = ClusterFileReference().paths(of: word).map { $0.split(separator: ".").dropLast() }
+    let children: [[Substring]] = homes.filter { $0.count == own.count + 1 && $0.starts(with: own) }
+    if children.isEmpty, let name = own.last, homes.contains(own.dropLast()) {
+      return "it belongs one level up, beside '\(name)' (check the indentation)"
+    }
+    let places: [String] = (children.isEmpty ? homes : children).map { home in
+      home.isEmpty
+        ? "at the top level" : "below '\(children.isEmpty ? home.joined(separator: ".") : String(home[own.count]))'"
+    }
+    return places.isEmpty ? nil : "it belongs \(places.joined(separator: " or "))"
   }
 
   /// The hint for an unknown key, which may be misspelled, or one of keepalived's.
@@ -109,8 +134,12 @@ struct Mapping<Target: Sendable>: Sendable {
     if let translation = translatable.first(where: { $0.keyword == meant }) {
       return "for keepalived's '\(translation.line)', write '\(translation.key): \(translation.value)'"
     }
+    let ours: String? = keywordHints[word.lowercased()].flatMap { names.contains($0) ? $0 : nil }
+    // `address` is a key elsewhere, but probably meant `addresses`.
+    let isPlural: Bool = nearest?.hasPrefix(word) == true || nearest.map(word.hasPrefix) == true
+    if ours == nil, !isPlural, let placement = placementHint(for: word) { return placement }
     if let nearest { return "did you mean '\(nearest)'?" }
-    if let ours = keywordHints[word.lowercased()], names.contains(ours) { return "use '\(ours)'" }
+    if let ours { return "use '\(ours)'" }
     return "the keys here are \(names.sorted().joined(separator: ", "))"
   }
 

@@ -86,9 +86,10 @@ extension ClusterConfiguration.NodeEntry {
     "the IP address of a host",
     hint: { text in
       guard let beforeSlash = text.split(separator: "/").first, let address = IPAddress(beforeSlash) else {
-        return "host names and loopback addresses are not allowed"
+        return text.contains(where: \.isWhitespace)
+          ? "write several addresses as a list: [A, B]" : "host names are not allowed"
       }
-      return "write '\(address)', without a prefix length"
+      return AddressSlip.unusable(address) ?? "write '\(address)', without a prefix length"
     },
     parse: { text in
       guard let address = IPAddress(text), address.isUnicast, !address.isLoopback else { return nil }

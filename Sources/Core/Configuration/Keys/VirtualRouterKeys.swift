@@ -167,12 +167,7 @@ extension VirtualAddress {
 
   private static let addressFormat = Format.text(
     "an address that a host can have, with its prefix length",
-    hint: { text in
-      if text.contains(/\/\d+\./) { return "write the prefix length, such as /24, in place of the netmask" }
-      guard let bare = IPAddress(text) else { return nil }
-      let usualPrefixLength = bare.family == .ipv4 ? 24 : 64
-      return "write '\(bare)/\(usualPrefixLength)' if that is the network's prefix length"
-    },
+    hint: AddressSlip.hint,
     parse: { text -> InterfaceAddress? in
       guard let address = InterfaceAddress(text), address.ip.isUnicast, !address.ip.isLoopback,
         address.prefixLength > 0, !address.isReserved

@@ -103,6 +103,13 @@ public struct InterfaceBinding: Sendable {
     }
   }
 
+  /// Whether a card is in the network of an IPv4 address that another card holds.
+  func isSecondCard(_ card: NetworkInterface) -> Bool {
+    places.contains {
+      $0.ip.family == .ipv4 && $0.interfaceIndex != card.index && card.hostAddress(covering: $0.ip) != nil
+    }
+  }
+
   /// Whether an interface carries addresses of this virtual router, but not its advertisements.
   func hasAddressesWithoutVRRP(on interfaceIndex: Int) -> Bool {
     let carriesVRRP = placement?.vrrpInterfaces.values.contains { $0.index == interfaceIndex } == true

@@ -8,8 +8,7 @@ import VRRP
 public struct MoveForecast {
   /// A virtual router that loses its holder.
   public enum Move: Sendable, Hashable, CustomStringConvertible {
-    /// `isForFault`: a check fails on the holder, and may fail on the successor too.
-    case handover(String, from: String, to: String, isForFault: Bool = false)
+    case handover(String, from: String, to: String, Condition? = nil)
     /// The holder runs another VRRP daemon, and so its health is unknown.
     case possible(String, from: String)
     /// The holder cannot apply the change in place, as for another `interface`.
@@ -21,13 +20,20 @@ public struct MoveForecast {
 
     public var description: String {
       switch self {
-      case .handover(let router, let holder, let next, let isForFault):
-        "\(router) would move from \(holder) to \(next)" + (isForFault ? ", if the checks pass there" : "")
+      case .handover(let router, let holder, let next, let condition):
+        "\(router) would move from \(holder) to \(next)" + (condition.map { ", \($0.rawValue)" } ?? "")
       case .possible(let router, let holder): "\(router) may move from \(holder), whose state is unknown"
       case .restart(let router, let holder): "\(router) would move from \(holder), which must rejoin its election"
       case .loss(let router, let holder): "\(router) would leave \(holder), and no node is ready to take it"
       }
     }
+  }
+
+  public enum Condition: String, Sendable {
+    /// A check fails on the holder, and may fail on the successor too.
+    case healthySuccessor = "if the checks pass there"
+    /// No failback happens while the priorities in two files differ.
+    case sameFiles = "once all nodes have this file"
   }
 
   private let node: Node
@@ -79,7 +85,9 @@ public struct MoveForecast {
     }
     let next = successor(of: held, among: Array(candidates.values))
     if let name = candidates.first(where: { $0.value == next })?.key {
-      return .handover(new.name, from: holder, to: name, isForFault: holder == node.conditions.name && !own.isHealthy)
+      let isForFault: Bool = holder == node.conditions.name && !own.isHealthy
+      let isFailback: Bool = held.participates && held.isHealthy
+      return .handover(new.name, from: holder, to: name, isForFault ? .healthySuccessor : isFailback ? .sameFiles : nil)
     }
     guard held.participates else { return .loss(new.name, from: holder) }
     return new.canReconfigureInPlace(from: router.configuration) ? nil : .restart(new.name, on: holder)

@@ -189,13 +189,11 @@ public struct Node: Sendable {
 
   private mutating func updateInterfaces(_ interfaces: [NetworkInterface], at now: Instant) {
     let lostCards: [NetworkInterface] = host.cardsThatGoDown(in: interfaces)
-    if host.update(to: interfaces) { rebindRouters(at: now) }
-    for index in routers.indices where routers[index].isActive {
-      let addresses: [IPAddress] = routers[index].configuration.addresses.map(\.ip).filter { $0.family == .ipv4 }
-      let isInNetwork: Bool = lostCards.contains { card in addresses.contains { card.hostAddress(covering: $0) != nil }
-      }
-      if isInNetwork { pass(.otherCardDown, to: index, at: now) }
+    for index in routers.indices
+    where routers[index].isActive && lostCards.contains(where: routers[index].binding.isSecondCard) {
+      pass(.otherCardDown, to: index, at: now)
     }
+    if host.update(to: interfaces) { rebindRouters(at: now) }
     recheckAddresses(at: now)
   }
 

@@ -74,7 +74,7 @@ public struct OutsideView: Codable, Sendable, Hashable {
   }
 
   /// Whether no node can make an attempt, and none has ever succeeded.
-  var wasNeverPossible: Bool {
+  public var wasNeverPossible: Bool {
     let noNodeCanTry = state == nil && !nodes.isEmpty && nodes.values.allSatisfy { $0.detail != nil }
     return noNodeCanTry && !hasSucceeded
   }

@@ -124,7 +124,9 @@ extension StatusSnapshot {
 
   private func failedRun(in router: RouterController) -> String? {
     trackers.first { tracker in
-      tracker.isFalling && router.configuration.trackers.contains { $0.tracker == tracker.name }
+      // The limit on priorities can hide the weight of a failed check.
+      let isHidden: Bool = tracker.isFailing && router.participation.fitness.isHealthy
+      return (tracker.isFalling || isHidden) && router.configuration.trackers.contains { $0.tracker == tracker.name }
     }?.name
   }
 

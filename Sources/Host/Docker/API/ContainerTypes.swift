@@ -22,7 +22,8 @@ public struct Container: Decodable, Sendable, Identifiable {
     return String((shortest ?? id).trimmingPrefix("/"))
   }
 
-  var isRunning: Bool { state == "running" }
+  /// Podman 6 lists a container as running while it stops.
+  var isRunning: Bool { state == "running" && status != "Stopping" }
 
   /// False if its health check fails, or has no result yet. True without a health check.
   var isHealthy: Bool { !status.contains("(unhealthy)") && !status.contains("(health: ") }

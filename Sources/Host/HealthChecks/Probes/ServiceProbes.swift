@@ -77,6 +77,21 @@ extension ClusterConfiguration.HTTPCheck {
     return destination.askedName == askedName || differsOnlyInWWW(from: destination) ? .redirect(to: destination) : nil
   }
 
+  /// What to check instead of a URL that the proxy redirects.
+  public func cure(forRedirectTo site: Self) -> String {
+    var direct = site
+    direct.service.host = service.host
+    direct.target = target
+    let hostKey = site.service.siteName.map { "`host: \($0)`" } ?? "your site's name in `host`"
+    var advice = "if this host serves that site, check \(direct.url) instead, with \(hostKey) beside `url`"
+    if site.isSecure { advice += ", and `verify: false` if the hosts do not trust the certificate's issuer" }
+    if statuses.contains(404...404) { advice += "; remove 404 from `status`" }
+    if direct.service != service { advice += "; use port \(site.service.port) in the virtual router's `verify`" }
+    guard target == "/ping" else { return advice }
+    let settings = "the settings under \"If you already run Traefik\" in the tutorial SwarmManagers.md"
+    return "if this is Traefik, keep the check, and give Traefik all of \(settings); otherwise, \(advice)"
+  }
+
   /// The name or address that the request asks for.
   private var askedName: String { (host.map { String($0.prefix { $0 != ":" }) } ?? service.host).lowercased() }
 
@@ -124,7 +139,10 @@ extension ClusterConfiguration.HTTPCheck {
     guard response.containsText else {
       return CheckResult(.failure, "\(status), but the response does not contain \(ProgramOutput.quoted(body ?? ""))")
     }
-    return CheckResult(.success, status)
+    var result = CheckResult(.success, status)
+    // From another host, such as a gateway, a redirect proves enough.
+    if service.isLoopback { result.redirect = redirectWithinSite(in: response)?.url }
+    return result
   }
 }
 

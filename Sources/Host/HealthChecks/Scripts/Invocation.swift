@@ -1,5 +1,6 @@
 // Programs that vipd runs with a timeout: hooks, and the scripts of trackers.
 
+import Configuration
 import Glibc
 import TextOutput
 
@@ -30,16 +31,11 @@ public struct Invocation: Sendable {
   /// The same invocation, in which a shell gets its `-c` line from the environment. On the shell's command line,
   /// `pgrep -f` would find its own pattern, and every user could read a password.
   var hidingShellLine: Invocation {
-    let isShell: Bool = ["sh", "dash", "bash"].contains(command[0].baseName)
-    guard isShell, command.count >= 3, !command[2].hasPrefix("-") else { return self }
-    // Such as `-c`, or `-ec`.
-    guard command[1].hasPrefix("-"), command[1].hasSuffix("c"), command[1].dropFirst().allSatisfy(\.isLetter) else {
-      return self
-    }
+    guard let index = ScriptCommand(command).indexOfShellLine else { return self }
     var hidden: Invocation = self
     // A pattern could match a longer name.
-    hidden.environment["_0"] = command[2]
-    hidden.command[2] = #"eval "unset _0; $_0""#
+    hidden.environment["_0"] = command[index]
+    hidden.command[index] = #"eval "unset _0; $_0""#
     return hidden
   }
 }

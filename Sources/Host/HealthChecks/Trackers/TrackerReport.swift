@@ -25,6 +25,8 @@ public struct TrackerReport: Codable, Sendable, Hashable {
   public var rejection: Rejection?
   /// The status with which the latest HTTP check has failed. Nil for other results.
   var httpStatus: Int?
+  /// The URL to which a proxy has redirected the latest HTTP check, which has passed on that.
+  public var redirect: String?
   /// True if a script has failed for a known cause that calls for no other user, such as a missing file.
   public var needsNoPrivileges: Bool?
   /// Whether the check could not run, so that nothing is known about the service. Only vipd sets it, never a helper.
@@ -50,7 +52,7 @@ public struct TrackerReport: Codable, Sendable, Hashable {
 
   private enum CodingKeys: String, CodingKey {
     case name, kind, isUp, detail, isStopping, dynamicWeight, output, lastCheckDuration, lastCheckBegin
-    case successes, failures, checks, timeouts, verdict, rejection, httpStatus, needsNoPrivileges
+    case successes, failures, checks, timeouts, verdict, rejection, httpStatus, redirect, needsNoPrivileges
     // During an upgrade, the daemon and its helpers may differ in version, so no key may be renamed.
     case benignCause = "excuse"
   }
@@ -100,6 +102,8 @@ struct CheckResult: Sendable, Hashable {
   let rejection: TrackerReport.Rejection?
   /// See ``TrackerReport/httpStatus``.
   let httpStatus: Int?
+  /// See ``TrackerReport/redirect``.
+  var redirect: String?
   /// See ``TrackerReport/needsNoPrivileges``.
   var needsNoPrivileges: Bool?
 
@@ -177,6 +181,7 @@ extension TrackerReport {
     output = result.output
     rejection = result.rejection
     httpStatus = result.httpStatus
+    redirect = result.redirect
     needsNoPrivileges = result.needsNoPrivileges
     isStopping = result.isStopping
     // Until `rise` checks have passed, the last failure is why the tracker is down.

@@ -16,7 +16,7 @@ struct Draft {
     let parent: String = Terminal.variable("TMPDIR") ?? "/var/tmp"
     var template: [CChar] = Array("\(parent)/vipctl-edit.XXXXXX".utf8CString)
     guard mkdtemp(&template) != nil else { throw CommandFailure("\(parent): \(systemError(errno))") }
-    directory = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
+    directory = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
     do {
       try NewFile(contents: contents, permissions: .ownerReadWrite).write(to: path)
       // The directory comes last, so that its new owner cannot replace the file with a link before.

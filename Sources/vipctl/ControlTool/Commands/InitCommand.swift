@@ -77,15 +77,25 @@ struct InitCommand: AsyncParsableCommand {
       Terminal.write("\n" + paragraph.joined(separator: "\n") + "\n")
     }
     Terminal.write(await remainingSteps(for: file.nodes))
+    noteIfThisHostIsMissing(from: file.nodes.map(\.address))
     // Only a warning, because the address may be about to move into the cluster. Without root, `apply` still finds it.
     for finding in (try? FirstStart(with: configuration)?.addressesInUse()) ?? [] {
-      Terminal.report("warning: \(finding); a start of vipd would take it from that host")
+      Terminal.report("warning: \(finding); a start of vipd with \(filePath) would take it from that host")
     }
+  }
+
+  /// Only a note, because a workstation may be in the nodes' network too.
+  private func noteIfThisHostIsMissing(from nodes: [IPAddress]) {
+    let own: [InterfaceAddress] = HostInterface.all().flatMap(\.addresses).filter { !$0.ip.isLoopback }
+    guard !own.contains(where: { nodes.contains($0.ip) }),
+      let neighbor = own.first(where: { $0.showsNetwork && nodes.contains(where: $0.network(contains:)) })
+    else { return }
+    Terminal.report("note: this host (\(neighbor.ip)) is not one of the nodes (if it should be, add it to \(filePath))")
   }
 
   private func validFile() throws -> (StarterFile, ClusterConfiguration) {
     guard let virtualAddress = InterfaceAddress(address) else {
-      let hint: String = TypingMistake.hint(for: address).map { " (\($0))" } ?? ""
+      let hint: String = (TypingMistake.hint(for: address) ?? AddressSlip.hint(for: address)).map { " (\($0))" } ?? ""
       throw CommandFailure(
         "\(printable(address)): not an address with its prefix length, such as 192.168.20.10/24\(hint)")
     }
@@ -137,8 +147,8 @@ struct InitCommand: AsyncParsableCommand {
   // MARK: What the file does
 
   private var siteNotes: [String] {
-    let names = check.compactMap(\.http?.service.siteName).uniqued
-    let limit = "A check of another host, such as a gateway, needs an address in its URL."
+    let names = check.compactMap(\.siteName).uniqued
+    let limit = "A check of another host, such as a gateway, needs its address instead of a name."
     return names.isEmpty ? [] : ["Each node asks its own server for \(names.inWords).", limit]
   }
 

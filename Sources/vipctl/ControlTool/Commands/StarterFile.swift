@@ -190,6 +190,11 @@ struct CheckArgument {
   let value: String
   /// Nil for other kinds, and for an invalid URL, which the parser reports later.
   private(set) var http: ClusterConfiguration.HTTPCheck?
+  /// Nil for other kinds, and for a port without a host.
+  private var tcp: HostAndPort?
+
+  /// A site's name resolves to the virtual address, where every node would check the holder. So each asks itself.
+  var siteName: String? { (http?.service ?? tcp)?.siteName }
 
   init(_ text: String) throws {
     let prefix = String(text.prefix { $0 != "=" })
@@ -214,6 +219,11 @@ struct CheckArgument {
     } else if Self.plainKinds.contains(prefix) {
       kind = prefix
       value = rest.yaml
+      if kind == "tcp" {
+        tcp = ClusterConfiguration.HTTPCheck(url: "http://\(rest)").flatMap {
+          rest.hasSuffix(":\($0.service.port)") ? $0.service : nil
+        }
+      }
     } else if text.contains(/^[\w-]+(\.[\w-]+)+(:\d+)?(\/|$)/) {
       throw ValidationError("a URL needs its scheme (write https://\(text), or http://\(text))")
     } else {
@@ -239,10 +249,11 @@ struct CheckArgument {
   func request(family: IPFamily) -> ClusterConfiguration.HTTPCheck? {
     guard var request = http, request.service.siteName != nil else { return http }
     request.host = request.authority
-    // A site's name resolves to the virtual address, where every node would check the holder.
-    request.service.host = family == .ipv4 ? "127.0.0.1" : "::1"
+    request.service.host = Self.loopback(of: family)
     return request
   }
+
+  private static func loopback(of family: IPFamily) -> String { family == .ipv4 ? "127.0.0.1" : "::1" }
 
   /// The site's name if that is valid for a tracker, so that the status says which site fails. Otherwise the kind.
   ///
@@ -257,6 +268,10 @@ struct CheckArgument {
 
   /// Its tracker in the cluster file, below its comments. `family` is that of the virtual address.
   fileprivate func lines(named name: String, family: IPFamily) -> [String] {
+    if var own = tcp, siteName != nil {
+      own.host = Self.loopback(of: family)
+      return ["  \(name): {tcp: \("\(own)".yaml)}"]
+    }
     guard let http, let url = request(family: family)?.url.yaml else { return ["  \(name): {\(kind): \(value)}"] }
     let options = HTTPOption.needed(for: http)
     let timing = requestsPage ? StarterFile.pageTiming : StarterFile.httpTimeout

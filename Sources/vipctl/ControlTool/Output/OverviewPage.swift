@@ -66,8 +66,8 @@ struct OverviewPage {
   /// Why an address is not called reachable, although the file has `verify`.
   private var unverified: String {
     let facts = status.summary.addresses.compactMap { address -> (String, String)? in
-      guard [.held, .healthy].contains(address.state), let view = address.outsideView, view.hasSucceeded,
-        !view.nodes.isEmpty
+      guard [.held, .healthy].contains(address.state), let view = address.outsideView,
+        view.hasSucceeded && !view.nodes.isEmpty || view.wasNeverPossible
       else {
         return nil
       }

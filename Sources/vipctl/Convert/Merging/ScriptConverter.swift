@@ -51,6 +51,15 @@ struct ScriptConverter {
     for warning in inspector.inspect(script).warnings {
       log.warning(warning, at: hook.place)
     }
+    log.note(
+      "notify scripts do not inherit the service's environment (let them read a token or a proxy's address from a file)",
+      at: hook.place)
+    if program.roles.contains(.active) {
+      log.note(
+        "a standby that is cut off for a few seconds runs its script for MASTER too "
+          + "(if that script records the holder elsewhere, add `retry: true`, so that the real holder runs it again)",
+        at: hook.place)
+    }
     return program
   }
 
@@ -68,18 +77,19 @@ struct ScriptConverter {
         "a `process` tracker would notice a crash at once, but also each restart", about: script.name,
         at: script.place)
     }
-    let hasFailOption = words.contains { $0.prefixMatch(of: failOption) != nil }
-    if name == "curl", !hasFailOption {
-      log.note(
-        "curl without -f succeeds with any HTTP status (add it, or use an `http` tracker)", about: script.name,
-        at: script.place)
-    }
     let command = Self.absolute(words)
     let user = user(named: script.user ?? settings.scriptUser, at: script.place)
     warnOfTemporaryArgument(in: command, at: script.place)
     let inspection = inspector.inspect(
       .init(command: command, user: user, file: script.place.file, mainFile: settings.mainFile, isTracker: true))
     let texts = inspection.texts
+    let mistakes: [ShellLineMistake?] =
+      [ShellLineMistake(in: words)]
+      + texts.dropFirst().filter { $0.contains("curl") }.map { ShellLineMistake(inLine: $0, isPOSIX: false) }
+    if mistakes.contains(.curlIgnoresStatus) {
+      let mistake: ShellLineMistake = .curlIgnoresStatus
+      log.warning("\(mistake.message) (\(mistake.cure))", about: script.name, at: script.place)
+    }
     if texts.contains(where: Self.startsBackgroundJob) {
       log.warning("the background jobs of a check die when it exits (use setsid)", about: script.name, at: script.place)
     }
@@ -167,8 +177,7 @@ struct ScriptConverter {
       return words
     }
     // The search skips the program, and the argument of `sh -c`, which a shell does read.
-    var begin = 1
-    if words[0].hasSuffix("sh"), let option = words.firstIndex(of: "-c") { begin = option + 2 }
+    let begin: Int = (ScriptCommand(words).indexOfShellLine ?? 0) + 1
     guard let end = words.indices.dropFirst(begin).first(where: { words[$0].wholeMatch(of: shellSyntax) != nil }) else {
       return words
     }
@@ -206,7 +215,6 @@ struct ScriptConverter {
   }
 }
 
-private nonisolated(unsafe) let failOption: Regex<Substring> = /--fail|-[a-zA-Z]*f/
 private nonisolated(unsafe) let backgroundOperator: Regex<(Substring, Substring)> = #/[^&>|]&(\s|\)|$)/#
 private nonisolated(unsafe) let shellCommandStart: Regex<Substring> = #/if|exit|\[\[|!|[<(].*|[^/].*[/=].*/#
 /// Matches an operator (`||`, `;`), a redirection (`2>…`), or a command substitution.

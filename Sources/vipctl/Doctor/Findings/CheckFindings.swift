@@ -73,7 +73,7 @@ struct CheckFindings {
           Problem(
             .clusterFile, .warning, tracker.name.rawValue, seen: "the check passes on a redirect to \(destination.url)",
             why: "it also passes while the site behind the redirect is down, so the address would not move",
-            advice: cure(for: check, sentTo: destination), fix: []))
+            advice: check.cure(forRedirectTo: destination), fix: []))
       case .login:
         // Only a note, because the application itself may have sent the prompt.
         findings.append(
@@ -85,20 +85,6 @@ struct CheckFindings {
       }
     }
     return findings
-  }
-
-  private func cure(for check: ClusterConfiguration.HTTPCheck, sentTo site: ClusterConfiguration.HTTPCheck) -> String {
-    var direct = site
-    direct.service.host = check.service.host
-    direct.target = check.target
-    let hostKey = site.service.siteName.map { "`host: \($0)`" } ?? "your site's name in `host`"
-    var advice = "if this host serves that site, check \(direct.url) instead, with \(hostKey) beside `url`"
-    if site.isSecure { advice += ", and `verify: false` if the hosts do not trust the certificate's issuer" }
-    if check.statuses.contains(404...404) { advice += "; remove 404 from `status`" }
-    if direct.service != check.service { advice += "; use port \(site.service.port) in the virtual router's `verify`" }
-    guard check.target == "/ping" else { return advice }
-    let settings = "the settings under \"If you already run Traefik\" in the tutorial SwarmManagers.md"
-    return "if this is Traefik, keep the check, and give Traefik all of \(settings); otherwise, \(advice)"
   }
 
   /// Whether the doctor would run a check of a trusted file, or ask Docker about a check's container.
