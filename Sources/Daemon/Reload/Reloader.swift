@@ -144,7 +144,7 @@ final class Reloader {
   {
     defer { endTrial() }
     let onDisk: ClusterSource.DiskState = await source.diskState(since: accepted)
-    if case .unreadable(let problems) = onDisk {
+    if case .unreadable(let problems) = onDisk, !request.expectsKey {
       throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
     }
     let loaded = try await source.load(isStaged: request.isStaged)

@@ -315,6 +315,9 @@ struct ApplyTests {
       #expect(abandoned.status == .exited(1) && abandoned.output.contains("kept as /run/drafts/"), "\(abandoned)")
       #expect(try drafts() == "600 typo\n")
 
+      let killed = try edit(["echo unsaved >\"$1.save\"; false"], answering: "", in: cluster)
+      #expect(try killed.output.contains("has left files in") && drafts().hasSuffix("unsaved\n"), "\(killed)")
+
       // The other admin needs the locks.
       let other = "cp \"$1\" /run/other; echo '# other' | tee -a \"$1\" >>/run/other; echo '# mine' >>\"$1\""
       let late = try edit(["\(other); vipctl apply --yes --path \(Self.path) /run/other"], answering: "", in: cluster)

@@ -556,4 +556,12 @@ struct KeepalivedConversionTests {
     "A quoted or redundant operator is no error",
     arguments: ["pgrep 'nginx|haproxy'", #"pgrep \"nginx|haproxy\""#, "pidof nginx||exit 1"])
   func harmlessOperator(command: String) { #expect(errors(inCheck: command) == []) }
+
+  @Test("A hook gets a note about its environment, and about `retry` only if it runs for MASTER")
+  func hookNotes() {
+    for (keys, expected) in [("notify /a", [true, true]), ("notify_backup /a", [true, false]), ("", [false, false])] {
+      let findings = convert(three(keys: keys)).findings.map(\.description).joined()
+      #expect(["environment", "`retry: true`"].map { findings.contains($0) } == expected, "\(keys)")
+    }
+  }
 }

@@ -50,6 +50,7 @@ struct GrayFailureTests {
   @Test("A lossy standby beside a good one, a drained observer, and the previous holder's loss page nobody")
   func quiet() {
     #expect(page(summary(losses: ["swarm2": 30, "swarm3": nil])) == nil)
+    #expect(page(summary(losses: ["swarm2": 30, "swarm3": nil], drained: "swarm3")) == nil)
     #expect(page(summary(losses: ["swarm2": 30], drained: "swarm2")) == nil)
     #expect(page(summary(losses: ["swarm2": 30, "swarm3": 30], tenure: .seconds(20))) == nil)
   }

@@ -279,4 +279,16 @@ struct ApplyRuleTests {
     let now = HostState(digest: onDisk, daemon: running.flatMap { Self.host(1, digest: $0).daemon })
     #expect(now.description(since: Self.host(1), newDigest: "new") == expected)
   }
+
+  @Test("The cluster's key is that of the majority, even if the holder has another")
+  func donor() throws {
+    let file = try Self.file([1, 2, 3])
+    let nodes = zip([3, 2, 1], ["A", "A", "B"]).map { number, key in
+      var host = Self.host(number)
+      host.keyFingerprint = key
+      host.daemon?.keyFingerprint = key
+      return ApplyNode("n\(number)", before: host, under: file)
+    }
+    #expect(nodes.keyDonor?.name == "n2")
+  }
 }

@@ -58,10 +58,11 @@ struct AddressLocator {
       if isReached, observer.role.isDemoted, observer.role.reachability?.isFailure == true { continue }
       view.nodes[observer.node] = observer.role.reachability
     }
-    // Older attempts went to the previous holder. A drained node may be the one that loses packets.
-    if (tenure ?? .zero) >= PacketLoss.window {
-      let witnesses: [String] = observers.filter { !$0.known.report.isDrained }.map(\.node)
-      view.loss = OutsideView.Loss(seenBy: view.nodes.filter { witnesses.contains($0.key) })
+    // Older attempts went to the previous holder. A drained observer alone may be the one that loses packets.
+    if (tenure ?? .zero) >= PacketLoss.window, let loss = OutsideView.Loss(seenBy: view.nodes),
+      observers.contains(where: { loss.observers.contains($0.node) && !$0.known.report.isDrained })
+    {
+      view.loss = loss
     }
     return view
   }

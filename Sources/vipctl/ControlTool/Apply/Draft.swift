@@ -7,7 +7,7 @@ import TextOutput
 
 /// The admin's private copy of a cluster file, in a directory of its own, where the editor keeps its backups too.
 struct Draft {
-  private let directory: String
+  let directory: String
 
   var path: String { directory + "/vipd.yaml" }
 
@@ -39,6 +39,12 @@ struct Draft {
     guard try ChildProcess(Admin.command(["/bin/sh", "-c", "\(editor) \"$1\"", "sh", path])).wait() == .exited(0) else {
       throw CommandFailure("no node was changed, because the editor has failed: \(editor) (see VISUAL and EDITOR)")
     }
+  }
+
+  /// Returns false if other files remain, such as the unsaved text of an editor that was killed.
+  func removeOnlyCopy() -> Bool {
+    unlink(path)
+    return rmdir(directory) == 0
   }
 
   func remove() { _ = try? ChildProcess(["rm", "-rf", "--", directory]).wait() }

@@ -3,6 +3,7 @@ import Configuration
 import ConfigurationFiles
 import Glibc
 import HostTools
+import NetworkTypes
 import TextOutput
 
 /// vipctl edit: opens a node's cluster file in the admin's editor, and then does what `vipctl apply` does.
@@ -42,18 +43,23 @@ struct EditCommand: ParsableCommand {
       draft.remove()
     } catch {
       guard (try? draft.contents()) == original else {
-        throw CommandFailure("\(error)\nYour edit is kept as \(draft.path), which `vipctl apply` can install.")
+        throw CommandFailure("\(error)\nYour edit is kept as \(draft.path).")
       }
-      draft.remove()
+      guard draft.removeOnlyCopy() else {
+        throw CommandFailure("\(error)\nYour editor has left files in \(draft.directory).")
+      }
       throw error
     }
   }
 
   private func fetchFile(through fleet: Fleet) throws -> [UInt8] {
     defer { fleet.finish() }
-    let name: String = node ?? "this host"
     let link: AgentLink = try fleet.start(AgentCommandLine(host: node, user: options.user))
-    try fleet.awaitGreeting(from: link)
+    // No file says yet which address the node must have, so a prompt for the password shows the host's.
+    let addresses: [IPAddress] = try fleet.awaitGreeting(from: link).filter { !$0.isLoopback && !$0.isLinkLocal }
+      .sorted()
+    let name: String =
+      node.map { "\($0) (\(addresses.prefix(4).map(\.description).joined(separator: ", ")))" } ?? "this host"
     if let refusal = try fleet.becomeRoot([(name, link)])[name] { throw refusal }
     try fleet.open(options.path, through: link)
     return try fleet.contents(from: link, for: .readFile)
@@ -82,7 +88,9 @@ struct EditCommand: ParsableCommand {
       } catch  where error is InvalidClusterFile || error is ApplyRun.Refusal {
         fleet.finish()
         fleet.console.say("\(error)")
-        guard try fleet.confirms("Edit it again?", byDefault: true) else { throw CommandFailure("no node was changed") }
+        guard try fleet.confirms("Edit it again?", byDefault: true) else {
+          throw CommandFailure("no node was changed")
+        }
       }
     }
   }

@@ -5,8 +5,9 @@ import TextOutput
 
 /// Starts the agent again as root, on the same input and output.
 ///
-/// pam_faillock counts each prompt that gets no answer as a failure, and locks the account after three. So sudo asks only
-/// when the admin's vipctl has a password, and never a second time.
+/// pam_faillock counts each prompt that gets no answer as a failure, and locks the account after three. So a sudo whose
+/// prompt cannot be answered is killed. `sudo -n` would not do: it skips the modules that need no password, such as
+/// pam_ssh_agent_auth, and a wrong password would still cause a second prompt.
 enum Sudo {
   /// The line with which sudo asks for the password, which it reads from standard input.
   static let prompt: String = "vipctl-apply-password"
@@ -18,39 +19,35 @@ enum Sudo {
   }
 
   static func runAgent(hasPassword: Bool) throws -> Outcome {
-    let options: [String] = hasPassword ? ["-S", "-p", "\n\(prompt)\n"] : ["-n"]
     let (readEnd, writeEnd) = try FileDescriptor.pipe(options: .closeOnExec)
     defer { try? readEnd.close() }
-    // Only its words tell why sudo has refused.
-    setenv("LC_ALL", "C", 1)
     let sudo: ChildProcess
     do {
       defer { try? writeEnd.close() }
-      sudo = try ChildProcess(["sudo"] + options + ["--", "vipctl", ApplyAgentCommand.name], errors: writeEnd)
+      sudo = try ChildProcess(
+        ["sudo", "-S", "-p", "\n\(prompt)\n", "--", "vipctl", ApplyAgentCommand.name], errors: writeEnd)
     } catch {
       throw CommandFailure("cannot start sudo: \(systemError(error.rawValue)) (log in as root, with --user)")
     }
 
     var errors = LineChannel(reading: readEnd.rawValue)
     var lastWords: String = "sudo has failed"
-    var hasAsked: Bool = false
+    var canAnswer: Bool = hasPassword
     while let line = try errors.nextText() {
       guard line == prompt else {
         if !line.isEmpty { lastWords = line }
         continue
       }
-      if hasAsked {
-        guard kill(sudo.id, SIGKILL) == 0 else { throw CommandFailure("sudo has rejected the password") }
+      guard exchange(&canAnswer, with: false) else {
+        guard kill(sudo.id, SIGKILL) == 0 else {
+          throw CommandFailure("sudo wants a password that vipctl cannot give it")
+        }
         try sudo.wait()
         return .needsPassword
       }
-      hasAsked = true
       try LineChannel.send(ApplyResponse.awaitsPassword, to: STDOUT_FILENO, by: .now + ApplyAgentCommand.maxSilence)
     }
-    if try sudo.wait() == .exited(0) { return .served }
-    guard lastWords.contains(/(password|authentication) is required|incorrect password/) else {
-      throw CommandFailure(lastWords)
-    }
-    return .needsPassword
+    guard try sudo.wait() == .exited(0) else { throw CommandFailure(lastWords) }
+    return .served
   }
 }

@@ -60,13 +60,14 @@ final class Fleet {
       }
     }
     try console.throwIfInterrupted()
-    for (name, link) in guarded { try logIn(on: name, through: link) }
+    for (name, link) in guarded { try logIn(on: name, through: link, askingFor: nodes.count == 1 ? name : nil) }
     return refusals
   }
 
   /// A typo may be corrected once. pam_faillock then still leaves an attempt.
-  private func logIn(on node: String, through link: AgentLink) throws {
-    let first: String = try password ?? console.askInSecret("Your password for sudo on the nodes:", wait: awaitAnswer)
+  private func logIn(on node: String, through link: AgentLink, askingFor hosts: String?) throws {
+    let first: String =
+      try password ?? console.askInSecret("Your password for sudo on \(hosts ?? "the nodes"):", wait: awaitAnswer)
     if try accepts(first, on: node, through: link) { return }
     if password == nil {
       let second: String = try console.askInSecret(

@@ -13,7 +13,7 @@ struct Survey {
   private(set) var failures: [String: [String]] = [:]
   /// The nodes that are up, because vipctl has responded there.
   private(set) var responders: Set<String> = []
-  /// The nodes on whose address ssh has found a host, but could not log in.
+  /// The nodes for which ssh has found a host, but could not log in.
   private(set) var refusers: Set<String> = []
   /// The removed nodes that have since joined another cluster.
   private(set) var departed: [String] = []
@@ -75,7 +75,7 @@ struct Survey {
       for ((entry, hosts), link) in zip(exchange(&pending, with: []), started) {
         if try identifies(entry, through: link) {
           reached.append((entry.name.rawValue, link))
-        } else if hosts.count > 1 {
+        } else if hosts.count > 1, !responders.contains(entry.name.rawValue) {
           pending.append((entry, hosts.dropFirst()))
         }
       }
@@ -95,11 +95,8 @@ struct Survey {
     } catch {
       try fleet.console.throwIfInterrupted()
       if error is ApplyProtocol.Mismatch { responders.insert(name) }
-      // A name may lead to a stranger.
-      if link.isRefused, link.commandLine.host != name {
-        refusers.insert(name)
-        hasDeniedLogin = hasDeniedLogin || link.isLoginDenied
-      }
+      if link.isRefused { refusers.insert(name) }
+      hasDeniedLogin = hasDeniedLogin || link.isLoginDenied
       link.abandon()
       failures[name, default: []].append("\(link.commandLine.host.map { "ssh \($0): " } ?? "")\(error)")
       return false

@@ -19,7 +19,7 @@ enum ApplyProtocol {
 
 /// What the admin's vipctl asks of a node.
 enum ApplyRequest: Codable, Sendable {
-  /// Start an agent with sudo, which takes over the connection. Without a password, sudo does not ask for one.
+  /// Start an agent with sudo, which takes over the connection.
   case becomeRoot(hasPassword: Bool)
   /// Take the node's lock, and describe the host. This is the first request to root, and comes only once.
   case open(path: String, revision: Int?)

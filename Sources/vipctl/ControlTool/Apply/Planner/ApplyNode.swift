@@ -113,11 +113,17 @@ extension [ApplyNode] {
     return others.filter { isGone || ($0.before.fileAge ?? time) < time }.map(\.name).sorted()
   }
 
-  /// The node whose key file the nodes without a key get: one that runs with that key, or else any that has one.
+  /// The node whose key file the nodes without a key get: one that runs with the most common key, or else any that has one.
   var keyDonor: ApplyNode? {
     let members: [ApplyNode] = filter { $0.role != .removed }.reversed()
     let running: [ApplyNode] = members.filter { $0.before.daemon?.keyFingerprint != nil }
-    guard running.isEmpty else { return running.first { $0.before.keyFingerprint == $0.before.daemon?.keyFingerprint } }
+    guard running.isEmpty else {
+      let shares: [String?: [ApplyNode]] = Dictionary(grouping: running, by: \.before.daemon?.keyFingerprint)
+      func share(_ node: ApplyNode) -> Int { shares[node.before.keyFingerprint]?.count ?? 0 }
+      return running.filter { $0.before.keyFingerprint == $0.before.daemon?.keyFingerprint }.max {
+        share($0) < share($1)
+      }
+    }
     let owners: [ApplyNode] = members.filter { $0.before.keyFingerprint?.isEmpty == false }
     return owners.first { $0.before.digest != nil } ?? owners.first
   }
