@@ -64,8 +64,6 @@ let nio: [Target.Dependency] =
     .product(name: "Atomics", package: "swift-atomics"), .product(name: "DequeModule", package: "swift-collections"),
   ]
 let protobuf = Target.Dependency.product(name: "SwiftProtobuf", package: "swift-protobuf")
-let subprocess = Target.Dependency.product(name: "Subprocess", package: "swift-subprocess")
-/// The paths and error numbers in Subprocess's interface.
 let systemPackage = Target.Dependency.product(name: "SystemPackage", package: "swift-system")
 
 /// The modules in Sources/Support.
@@ -88,7 +86,6 @@ let package = Package(
     .package(url: "https://github.com/apple/swift-nio", exact: "2.101.2"),
     .package(url: "https://github.com/apple/swift-protobuf", exact: "1.39.0", traits: []),
     .package(url: "https://github.com/apple/swift-system", exact: "1.8.1"),
-    .package(url: "https://github.com/swiftlang/swift-subprocess", exact: "1.0.2", traits: []),
   ],
   targets: [
     // MARK: Core: what decides
@@ -121,7 +118,7 @@ let package = Package(
     module("Sources/Host/Docker", ["Watches", "HTTPClient", "Configuration"] + support),
     module(
       "Sources/Host/HealthChecks",
-      ["Docker", "Watches", "Configuration", "HTTPClient", "CLinux", subprocess, systemPackage] + support),
+      ["Docker", "Watches", "Configuration", "HTTPClient", "CLinux", systemPackage] + support),
     module("Sources/Host/HTTPClient", ["CLibssl", "CLinux"] + support + nio),
     module(
       "Sources/Host/Hooks",
@@ -147,7 +144,7 @@ let package = Package(
       "Sources/vipctl/ControlTool",
       [
         "ControlAPI", "Status", "Convert", "Configuration", "Doctor", "Peers", "ConfigurationFiles",
-        "HealthChecks", "ProblemTypes", "RouterTypes", "VRRP", "HTTPClient", "CLinux", argumentParser, subprocess,
+        "HealthChecks", "ProblemTypes", "RouterTypes", "VRRP", "HTTPClient", "CLinux", argumentParser,
         systemPackage,
       ] + support),
     pureModule(
@@ -156,7 +153,7 @@ let package = Package(
       "Sources/vipctl/Doctor",
       [
         "Configuration", "Docker", "ProblemTypes", "RouterTypes", "VRRP", "Status", "HealthChecks", "LinuxNetwork",
-        "ConfigurationFiles", "Peers", "Failover", "Convert", "HTTPClient", "AddressProbing", "CLinux", subprocess,
+        "ConfigurationFiles", "Peers", "Failover", "Convert", "HTTPClient", "AddressProbing", "CLinux",
         systemPackage,
       ]
         + support),

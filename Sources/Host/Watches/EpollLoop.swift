@@ -60,17 +60,24 @@ public final class EpollLoop: SerialExecutor, TaskExecutor {
     local.isStopped = false
     shared.withLock { $0.thread = pthread_self() }
     var events = [epoll_event](repeating: epoll_event(), count: Self.maxEventsPerRound)
+    var hasWork: Bool = true
     while !local.isStopped {
-      let count = epoll_wait(epoll.number, &events, CInt(events.count), -1)
+      let count = epoll_wait(epoll.number, &events, CInt(events.count), hasWork ? 0 : -1)
       guard count >= 0 else {
         precondition(errno == EINTR, "epoll_wait: \(systemError(errno))")
         continue
       }
+      // The loop does not sleep while work is waiting, so it never has to wake itself.
+      shared.withLock { $0.isRoundScheduled = true }
       // Packets come before expired timers. Otherwise peers would look dead after a stall of this process.
       let ready = events.prefix(Int(count))
       for event in ready { local.handlers[event.data.fd]?() }
       performWork()
       if ready.contains(where: { $0.data.fd == timer.number }) { timerExpired() }
+      hasWork = shared.withLock { shared in
+        shared.isRoundScheduled = !shared.work.isEmpty
+        return shared.isRoundScheduled
+      }
     }
   }
 }
@@ -133,12 +140,6 @@ extension EpollLoop {
       case .closure(let closure): closure()
       }
     }
-    // `submit` does not write to the eventfd while a round is scheduled, so the loop wakes itself for remaining work.
-    let hasMore = shared.withLock { shared in
-      shared.isRoundScheduled = !shared.work.isEmpty
-      return shared.isRoundScheduled
-    }
-    if hasMore { wake() }
   }
 
   private func wake() {

@@ -45,6 +45,9 @@ public final class Run<Outcome: Sendable>: Sendable {
   /// Cancels the operation's task, without waiting for its end.
   public func cancel() { state.withLock { $0.task }?.cancel() }
 
+  /// For the operation's blocking parts, which run outside its task.
+  public var isCancelled: Bool { state.withLock { $0.task }?.isCancelled == true }
+
   private func end(_ outcome: Outcome) {
     state.withLock { $0.outcome = outcome }
     ended.raise()

@@ -264,22 +264,6 @@ import Watches
     }
   }
 
-  /// If the end of a process was not reported, it is still found and reaped, so that the next run can start.
-  @Test("The process of a run that nobody waits for is reaped once")
-  func forgottenRun() async throws {
-    let process = try TestProcess("/bin/true", [])
-    let (released, release) = AsyncStream.makeStream(of: CheckResult.self)
-    let run = ScriptRun { run in
-      run.setStarted(pid: process.pid)
-      run.setEnded()
-      return await released.first { _ in true } ?? CheckResult(.failure, "")
-    }
-    await eventually("the process is reaped") { run.reapIfEndedUnnoticed() }
-    #expect(ProcessTable().status(of: process.pid) == nil)
-    #expect(!run.reapIfEndedUnnoticed())
-    release.finish()
-  }
-
   // MARK: Schedule
 
   @Test("The next run starts an interval after the last start, but not before the last run has ended")

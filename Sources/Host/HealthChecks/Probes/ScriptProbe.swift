@@ -27,7 +27,7 @@ struct ScriptProbe: Probe {
 
   mutating func check() async -> CheckResult {
     if let killed = run {
-      let hasEnded = await killed.result(within: timeout) != nil || killed.reapIfEndedUnnoticed()
+      let hasEnded = await killed.result(within: timeout) != nil
       guard hasEnded, !Task.isCancelled else { return CheckResult(.timeout, killed.hangDetail) }
     }
     let run = ScriptRun(script, descriptors: descriptors)

@@ -29,6 +29,8 @@ final class ScriptRun: Sendable {
 
   func kill() { run.cancel() }
 
+  var isKilled: Bool { run.isCancelled }
+
   /// Sends SIGTERM to the script's process group.
   ///
   /// - Returns: False if the script does not run.
@@ -41,16 +43,6 @@ final class ScriptRun: Sendable {
   }
 
   var isTerminated: Bool { state.withLock { $0.isTerminated } }
-
-  /// Reaps a process that has ended unnoticed: if no descriptor was free for its pidfd, Subprocess waits forever.
-  ///
-  /// - Returns: Whether the process was reaped.
-  func reapIfEndedUnnoticed() -> Bool {
-    let snapshot = state.withLock { $0 }
-    guard let pid = snapshot.pid, snapshot.hasEnded else { return false }
-    guard ProcessTable().status(of: pid)?.state == .zombie else { return false }
-    return waitpid(pid, nil, WNOHANG) == pid
-  }
 
   // MARK: Progress
 

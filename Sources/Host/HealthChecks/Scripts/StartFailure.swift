@@ -5,15 +5,14 @@ import CLinux
 import Configuration
 import Glibc
 import HostTools
-import Subprocess
+import SystemPackage
 import TextOutput
 
 /// Why `program` could not be started, in one sentence that begins with its path. May block: files and the names of
 /// users can be on a server.
-func startFailure(of program: String, _ error: SubprocessError) -> String {
+func startFailure(of program: String, _ error: Errno) -> String {
   let name = program.hidingArguments
-  // The error's description would quote the whole path.
-  guard let code = error.underlyingError?.rawValue else { return "\(name): cannot be started: \(error.code)" }
+  let code: CInt = error.rawValue
   let words = systemError(code)
   switch code {
   case ENOENT, EACCES, ENOTDIR, ENOEXEC, ELOOP, ENAMETOOLONG, EISDIR, ELIBBAD:

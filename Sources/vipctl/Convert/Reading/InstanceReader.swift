@@ -121,7 +121,7 @@ struct InstanceReader {
   /// An address with an optional prefix length. Nil with an error if it is invalid, and without one for 0.0.0.0, which
   /// stands for no address.
   private func address(_ text: String, at place: KeepalivedPlace) -> InterfaceAddress? {
-    guard !text.contains(/\/\d+\./) else {
+    guard !text.drop(while: { $0 != "/" }).contains(".") else {
       log.error(
         "keepalived takes no netmask (write the prefix length that `ip address` shows on the holder)", about: text,
         at: place)

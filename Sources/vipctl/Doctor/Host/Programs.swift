@@ -1,6 +1,7 @@
 // Runs programs such as `nft` and `systemctl`, with a timeout.
 
-import Subprocess
+import Glibc
+import HostTools
 import SystemPackage
 
 /// What a program printed.
@@ -19,22 +20,32 @@ enum Programs {
   /// - Parameter program: a name to search for.
   /// - Returns: nil if the program does not exist or timed out.
   static func run(_ program: String, _ arguments: [String]) async -> ProgramResult? {
-    await withTaskGroup(of: ProgramResult?.self) { group in
-      group.addTask {
-        guard
-          let result = try? await Subprocess.run(
-            .name(program), arguments: Arguments(arguments), environment: .inherit.updating(["SYSTEMD_COLORS": "0"]),
-            workingDirectory: "/", output: .string(limit: maxOutputBytes), error: .discarded)
-        else { return nil }
-        return ProgramResult(isSuccess: result.terminationStatus.isSuccess, output: result.standardOutput)
-      }
-      group.addTask {
-        try? await Task.sleep(for: timeout)
-        return nil
-      }
-      defer { group.cancelAll() }
-      // The task that ends first decides: the program with its result, or the timer with nil.
-      return await group.next() ?? nil
+    await withCheckedContinuation { continuation in
+      HostThread.run { continuation.resume(returning: try? result(of: [program] + arguments)) }
     }
+  }
+
+  /// The output goes into a file, so that nothing must be read while the program runs.
+  private static func result(of words: [String]) throws -> ProgramResult? {
+    let null = try FileDescriptor.open("/dev/null", .readWrite, options: .closeOnExec)
+    defer { try? null.close() }
+    let output = try FileDescriptor.inMemory()
+    defer { try? output.close() }
+    let environment: [String: String] = ChildProcess.ownEnvironment.merging(["SYSTEMD_COLORS": "0"]) { _, new in new }
+    let process = try ChildProcess(
+      words, environment: environment, directory: "/", input: null, output: output, errors: null)
+    let end: FileDescriptor = try process.watchEnd()
+    defer { try? end.close() }
+    guard end.isReadable(within: timeout) else {
+      kill(process.id, SIGKILL)
+      // It may hang in the kernel.
+      HostThread.run { _ = try? process.wait() }
+      return nil
+    }
+    let isSuccess: Bool = try process.wait() == .exited(0)
+    var bytes = [UInt8](repeating: 0, count: maxOutputBytes)
+    let count: Int = try bytes.withUnsafeMutableBytes { try output.read(fromAbsoluteOffset: 0, into: $0) }
+    guard count < maxOutputBytes else { return nil }
+    return ProgramResult(isSuccess: isSuccess, output: String(decoding: bytes[..<count], as: UTF8.self))
   }
 }
