@@ -60,7 +60,7 @@ actor RunningNode {
   let trackers: TrackerSupervisor
   private let hooks: HookSupervisor
   private let alerts: Alerts
-  private nonisolated let monitor: SharedMonitor = SharedMonitor()
+  private nonisolated let monitor = SharedMonitor()
   private let monitorDriver: MonitorDriver
   private let drains: DrainStore
   private let reloader: Reloader

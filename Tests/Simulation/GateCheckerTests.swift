@@ -8,7 +8,7 @@ struct GateCheckerTests {
 
   /// Gives the command at 8.5 s, which is between two regular port surveys, and between two runs of the check.
   private func checker(after events: String = "", _ command: String, more: String = "") throws -> GateChecker {
-    let scenario: Scenario = try Scenario(
+    let scenario = try Scenario(
       text: """
         node a 10.0.0.1
         node b 10.0.0.2
@@ -73,7 +73,7 @@ struct GateCheckerTests {
 
   @Test("Asking the gate does not change the run")
   func runIsUnchanged() throws {
-    let scenario: Scenario = try Scenario(
+    let scenario = try Scenario(
       text: """
         node a 10.0.0.1
         node b 10.0.0.2

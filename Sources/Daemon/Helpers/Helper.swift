@@ -154,7 +154,7 @@ extension Helper {
       tasks[id] = Task(executorPreference: loop) { await verifier.runOutageSurveys { report(.outageSurvey($0)) } }
     case .portSurvey(let digest, let liveNodes):
       let verifier = Verifier(try definitions.verification(digest))
-      let signal: WakeSignal = WakeSignal()
+      let signal = WakeSignal()
       recheckSignals[id] = signal
       tasks[id] = Task(executorPreference: loop) {
         await verifier.runPortSurveys(liveNodes: liveNodes ?? [], recheck: signal, report: report)

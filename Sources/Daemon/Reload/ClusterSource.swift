@@ -12,7 +12,7 @@ public struct ClusterSource: Sendable {
   let keyFile: KeyFile
   /// Whether a copy of a private file will do, although vipd cannot see whether that file has changed since.
   var acceptsRecentCopy: Bool = false
-  private let privateFile: PrivateClusterFile = PrivateClusterFile()
+  private let privateFile = PrivateClusterFile()
   /// Whether vipd was started as root. The next vipd can then open files that this one no longer can.
   private let startsAsRoot = geteuid() == 0
   /// Whether vipd uses the file's `control.socket`, because its command line names none.
@@ -76,7 +76,7 @@ public struct ClusterSource: Sendable {
 
   /// Also throws if the next vipd could not create its control socket. This one keeps the socket that it has. May block.
   private func loadForNextStart() throws(LoadFailure) -> LoadedConfiguration {
-    let loaded: LoadedConfiguration = try LoadedConfiguration(self)
+    let loaded = try LoadedConfiguration(self)
     let control: ClusterConfiguration.Control = loaded.cluster.control
     guard namesSocket, let obstacle = control.obstacleToSocket else { return loaded }
     throw LoadFailure("\(path): \(obstacle) (\(control.socketAdvice))")

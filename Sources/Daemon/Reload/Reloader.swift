@@ -247,7 +247,7 @@ final class Reloader {
 
   private nonisolated(nonsending) func findAddressesInUse(in file: ClusterConfiguration) async -> [AddressInUse.Finding]
   {
-    let search: AddressInUse = AddressInUse(new: file, context)
+    let search = AddressInUse(new: file, context)
     do {
       return try await search.findings()
     } catch {

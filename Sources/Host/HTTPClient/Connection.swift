@@ -52,9 +52,9 @@ public struct ConnectionFailure: Error, Sendable, Hashable {
     reason: "the connection was closed before the response was complete")
   static let notHTTP = ConnectionFailure(reason: "the response is not HTTP")
   static let headerTooLarge = ConnectionFailure(reason: "the response's header is too large")
-  static let invalidLineEnd: ConnectionFailure = ConnectionFailure(
+  static let invalidLineEnd = ConnectionFailure(
     reason: "the response has a line that does not end with CRLF, or an invalid Transfer-Encoding")
-  static let invalidHeaderLine: ConnectionFailure = ConnectionFailure(
+  static let invalidHeaderLine = ConnectionFailure(
     reason: "the response has a header line that is folded, is malformed, or does not end with CRLF")
   public static let timeout = ConnectionFailure(reason: "timed out", code: ETIMEDOUT)
 

@@ -50,7 +50,7 @@ public final class LinuxHost: @unchecked Sendable {
   private var receptionFilter: ReceptionFilter?
   /// The indexes of the interfaces on which vipd has turned on `promote_secondaries`.
   private var promotingInterfaces: Set<Int> = []
-  private var networkRoutes: NetworkRoutes = NetworkRoutes()
+  private var networkRoutes = NetworkRoutes()
   private var memberships: Set<GroupMembership> = []
   private var sampledMemberships: Set<GroupMembership> = []
 

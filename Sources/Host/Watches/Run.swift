@@ -12,7 +12,7 @@ public final class Run<Outcome: Sendable>: Sendable {
     var task: Task<Void, Never>?
   }
   private let state = Mutex(State())
-  private let ended: WakeSignal = WakeSignal()
+  private let ended = WakeSignal()
   private let started = Instant.now()
 
   /// Creates a run whose operation is given later, with ``start(on:_:)``.

@@ -71,7 +71,7 @@ extension RawSocketAddress {
   /// Connects a blocking socket, which the caller must close. The timeout applies to each call on it.
   public func openStream(timeoutSeconds: Int) -> CInt? {
     let client: CInt = socket(family, CInt(SOCK_STREAM.rawValue | SOCK_CLOEXEC.rawValue), 0)
-    var timeout: timeval = timeval(tv_sec: timeoutSeconds, tv_usec: 0)
+    var timeout = timeval(tv_sec: timeoutSeconds, tv_usec: 0)
     for option in [SO_RCVTIMEO, SO_SNDTIMEO] {
       setsockopt(client, SOL_SOCKET, option, &timeout, socklen_t(MemoryLayout<timeval>.size))
     }

@@ -44,12 +44,12 @@ public struct ClusterModel: Sendable {
   private(set) var readinessEnds: [VRID: Instant] = [:]
   /// When the nodes know for sure that a cut link works again: one hello crosses it, and the next one confirms that.
   /// ElectionRules.md, deaf-holder rule and one-way-link rule
-  private(set) var hearingEnd: Instant = Instant(sinceBoot: .zero)
+  private(set) var hearingEnd = Instant(sinceBoot: .zero)
   private var hasCutLink: Bool = false
   /// When a holder last fell silent. For three seconds, a standby that was stalled meanwhile still follows it.
   private var lastHolderLoss: Instant?
   /// Until when a holder may wait to retry a transfer that such a standby has declined. ElectionRules.md, handover rule
-  private(set) var backoffEnd: Instant = Instant(sinceBoot: .zero)
+  private(set) var backoffEnd = Instant(sinceBoot: .zero)
   /// The virtual routers whose holder may put off a failover. See ``mayAwaitChecks(_:)``.
   private(set) var awaitingChecks: [VRID] = []
   public private(set) var longestInterval: Duration

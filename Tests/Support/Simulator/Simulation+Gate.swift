@@ -38,7 +38,7 @@ extension Simulation {
     while let vipd = hosts[node].vipd, !hosts[node].isFrozen, !hosts[node].isStopping {
       let monitor: ClusterMonitor = hosts[node].monitoring.monitor
       let view: ClusterView = monitor.view(from: snapshot(of: vipd, on: node), history: hosts[node].history).view
-      let gate: HandoverGate = HandoverGate(of: vipd, given: view.readiness(since: begin), at: now)
+      let gate = HandoverGate(of: vipd, given: view.readiness(since: begin), at: now)
       let verdict: HandoverVerdict = gate.verdict(on: command)
       if !verdict.isAdmitted, now >= nextRequest {
         let uptime: Duration = uptime(on: node)

@@ -4,7 +4,7 @@ import Testing
 
 /// Keys, passwords, tokens, and weights, as editors save them.
 struct SavedSecretTests {
-  private static let key: String = String(repeating: "0123456789abcdef", count: 4)
+  private static let key = String(repeating: "0123456789abcdef", count: 4)
 
   @Test(
     "A byte order mark, line ends, and blanks change no value",

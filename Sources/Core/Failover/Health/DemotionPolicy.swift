@@ -37,7 +37,7 @@ public struct DemotionPolicy: Sendable {
 
   public private(set) var closedPorts = ClosedPortWatch()
   private var rule = DemotionRule()
-  private var standbyRule: ClosedStandbyRule = ClosedStandbyRule()
+  private var standbyRule = ClosedStandbyRule()
   private var expiry = DemotionExpiry()
   private var isSurveying = false
 

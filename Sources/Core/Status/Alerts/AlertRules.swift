@@ -18,7 +18,7 @@ public struct AlertRules: Sendable {
   }
 
   private var entries: [(receiver: Receiver, rule: AlertRule)] = []
-  private var peers: PeerAlerts = PeerAlerts()
+  private var peers = PeerAlerts()
   /// For this node's report; nil until it has sent something.
   private(set) var lastAlert: LastAlert?
 

@@ -18,7 +18,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var peers: [PeerStatus]
   /// One entry for each virtual router that has hooks on this node.
   public var hooks: [HookStatus] = []
-  public var connections: ConnectionsStatus = ConnectionsStatus()
+  public var connections = ConnectionsStatus()
 
   /// This node's own addresses in the cluster file; nil if the file does not name this node.
   public var addresses: [String]?
@@ -39,7 +39,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   /// The fingerprint of the cluster key with which this node encrypts its envelopes; nil if it has no key.
   public var fingerprint: String?
   /// VRRP packets that belong to no virtual router of this node.
-  public var strays: StrayStatus = StrayStatus()
+  public var strays = StrayStatus()
   /// Other hosts that claim an address of this node.
   public var addressConflicts: [AddressConflictStatus] = []
   /// Senders in this node's multicast groups that are not in the cluster file.
@@ -218,7 +218,7 @@ extension ConfigurationStatus {
 
 extension ClockStatus {
   /// The status of a clock that was never stepped.
-  public static let none: ClockStatus = ClockStatus(steps: 0)
+  public static let none = ClockStatus(steps: 0)
 
   public init(_ steps: Int, last: Duration?, since: Duration?) {
     self.init(steps: steps, lastStep: last, sinceLastStep: since)

@@ -35,16 +35,16 @@ public struct ClusterMonitor: Sendable {
     case serviceStatus(String)
   }
 
-  public var alerts: AlertRules = AlertRules()
+  public var alerts = AlertRules()
   /// When the next update is due unless an event comes first, as the time after the last one.
   public private(set) var interval: Duration = .zero
-  private var reports: ReceivedReports = ReceivedReports()
-  private var demotions: DemotionPolicy = DemotionPolicy()
-  private var historyWriter: HistoryWriter = HistoryWriter()
-  private var standbys: StandbyWatch = StandbyWatch()
+  private var reports = ReceivedReports()
+  private var demotions = DemotionPolicy()
+  private var historyWriter = HistoryWriter()
+  private var standbys = StandbyWatch()
   private var liveNodes: [String] = []
-  private var changeLog: ChangeLog = ChangeLog()
-  private var rechecks: Rechecks = Rechecks()
+  private var changeLog = ChangeLog()
+  private var rechecks = Rechecks()
 
   public init() {}
 

@@ -18,7 +18,7 @@ public struct LocalState: Sendable {
   /// Whether this node is a plain VRRP router. It then knows the other nodes only by the holder's advertisements.
   var lacksKey: Bool = false
   var evidence = Rechecks.Evidence()
-  var recheck: Rechecks.Message = Rechecks.Message()
+  var recheck = Rechecks.Message()
 
   /// For how long this node's roles and cluster file have been the same.
   var unchanged: Duration { elections.map(\.since).reduce(file.loaded, min) }
@@ -45,7 +45,7 @@ struct ElectionState: Sendable {
   var holders: [String]
   /// The successor that the holder has named; nil if there is none.
   var successor: String?
-  var outlook: AddressSummary.Outlook = AddressSummary.Outlook()
+  var outlook = AddressSummary.Outlook()
   /// The roles in the live members' hellos, by name.
   var memberRoles: [String: MemberRole] = [:]
   /// Whether this node stays out of the election because its host has no network for the virtual router.

@@ -21,7 +21,7 @@ public struct Engine: Sendable {
 
   let socket: String
   let socketGuard: DockerSocketGuard
-  let healthMemory: HealthMemory = HealthMemory()
+  let healthMemory = HealthMemory()
   private let timeout: Duration
 
   /// - Parameter timeout: of each request. The default is long, because a stopped dockerd keeps each request that

@@ -9,7 +9,7 @@ import Watches
 struct UnitProbe: Probe {
   private let name: String
   private let groups: ControlGroups
-  private let files: UnitFiles = UnitFiles()
+  private let files = UnitFiles()
   /// The control group that was found last.
   private var group: String?
   private(set) var changes: ChangeWatch?

@@ -8,7 +8,7 @@ extension FilterProgram {
     let typeOffset: UInt32 = 4
     let prefixLengthOffset: UInt32 = UInt32(MemoryLayout<nlmsghdr>.size) + 1
     let protocolOffset: UInt32 = UInt32(MemoryLayout<nlmsghdr>.size) + 5
-    var program: FilterProgram = FilterProgram(instructions: [])
+    var program = FilterProgram(instructions: [])
     // The message has the host's byte order, and the machine loads in the network's.
     program.append(BPF_LD | BPF_H | BPF_ABS, typeOffset)
     program.append(BPF_JMP | BPF_JEQ | BPF_K, UInt32(UInt16(RTM_NEWROUTE).bigEndian), ifTrue: 2)

@@ -35,7 +35,7 @@ public enum RouteLookup: Sendable {
 extension RouteRequest {
   static func lookUp(_ destination: IPAddress, from source: IPAddress?) -> [UInt8] {
     let family: IPFamily = destination.family
-    var header: rtmsg = rtmsg()
+    var header = rtmsg()
     header.rtm_family = UInt8(family.addressFamily)
     header.rtm_dst_len = UInt8(family.addressBits)
     header.rtm_src_len = source == nil ? 0 : header.rtm_dst_len

@@ -35,7 +35,7 @@ struct ApplyConsole: Sendable {
   func askInSecret(_ question: String, wait: (CInt) throws -> Void) throws -> String {
     let terminal: CInt = open("/dev/tty", O_RDWR | O_CLOEXEC)
     defer { close(terminal) }
-    var settings: termios = termios()
+    var settings = termios()
     guard tcgetattr(terminal, &settings) == 0 else {
       throw CommandFailure("sudo: a password is required, and there is no terminal to ask on")
     }
@@ -45,7 +45,7 @@ struct ApplyConsole: Sendable {
     defer { tcsetattr(terminal, TCSAFLUSH, &settings) }
     try FileDescriptor(rawValue: terminal).writeAll("\(question) ".utf8)
     try wait(terminal)
-    var line: [UInt8] = [UInt8](repeating: 0, count: 1024)
+    var line = [UInt8](repeating: 0, count: 1024)
     let count: Int = read(terminal, &line, line.count)
     return String(decoding: line.prefix(max(0, count)).prefix { $0 != UInt8(ascii: "\n") }, as: UTF8.self)
   }

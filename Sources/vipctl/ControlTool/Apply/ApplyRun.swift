@@ -130,8 +130,8 @@ struct ApplyRun {
   /// - Throws: If a stranger has put the key there, as anyone can in /tmp.
   private static func key(beside file: String) throws -> [UInt8]? {
     let path: String = (file.directoryPrefix ?? ".") + "/key"
-    var key: stat = stat()
-    var draft: stat = stat()
+    var key = stat()
+    var draft = stat()
     guard lstat(path, &key) == 0, stat(file, &draft) == 0 else { return nil }
     guard let bytes = SmallFile.head(path), (try? Secret.clusterKeys(in: bytes)) != nil else { return nil }
     guard [0, geteuid(), draft.st_uid, Account(named: "vipd")?.id].contains(key.st_uid) else {
@@ -196,7 +196,7 @@ struct ApplyRun {
   // MARK: The rollout
 
   private func rollOut() throws {
-    var rollout: Rollout = Rollout(nodes, digest: digest, isForced: options.force, timeout: options.timeout.duration)
+    var rollout = Rollout(nodes, digest: digest, isForced: options.force, timeout: options.timeout.duration)
     let begin: ContinuousClock.Instant = .now
     while rollout.step != .end {
       let step: Rollout.Step = rollout.step

@@ -23,7 +23,7 @@ struct WaitCommand: AsyncParsableCommand {
   private static let maxListedAddresses: Int = 4
 
   @Option(help: ArgumentHelp("Give up after this time, at least 2s. \(TimeSpan.examples)", valueName: "time"))
-  var timeout: TimeSpan = TimeSpan(.seconds(300))
+  var timeout = TimeSpan(.seconds(300))
 
   @Option(
     help: ArgumentHelp(

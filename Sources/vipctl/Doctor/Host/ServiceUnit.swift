@@ -32,7 +32,7 @@ struct ServiceUnit {
   /// Whether root sends this file to vipd and its helpers, so that they need no permission for it.
   func receives(file path: String) -> Bool {
     let hasSocket: Bool = words(of: "Wants").contains("vipd-file.socket")
-    var directory: stat = stat()
+    var directory = stat()
     guard hasSocket, path == ClusterFile.standardPath, stat("/etc/vipd", &directory) == 0 else { return false }
     // vipd still looks for the key there.
     let mayEnter: Bool = directory.st_mode & (directory.st_gid == groupNumber("vipd") ? S_IXGRP : S_IXOTH) != 0

@@ -15,7 +15,7 @@ final class ApplyAgent {
   private static let statusTimeout: Duration = .seconds(10)
 
   /// The host at the time when the lock was taken.
-  private(set) var before: HostState = HostState()
+  private(set) var before = HostState()
   private let addresses: Set<IPAddress> = HostInterface.ownAddresses
   private let files: NodeFiles
   private let client: ControlClient
@@ -73,7 +73,7 @@ final class ApplyAgent {
   }
 
   private func observe(asksForRecheck: Bool = false) async throws -> HostState {
-    var host: HostState = HostState(
+    var host = HostState(
       digest: try files.read().map(ClusterFile.digest), keyFingerprint: NodeFiles.keyFingerprint)
     guard let status = try await status() else { return host }
     // That vipd would remove a holder without asking who takes over.
@@ -109,7 +109,7 @@ final class ApplyAgent {
     let file: ClusterConfiguration = try ClusterFile.parse(
       bytes: change.file, fileName: files.path, localOnly: localOnly
     ).get()
-    var trial: Trial = Trial(brokenScripts: brokenScripts(in: file))
+    var trial = Trial(brokenScripts: brokenScripts(in: file))
     self.change = change
     if change.isFirst, let start = FirstStart(with: file) {
       let old: ClusterConfiguration? = files.original.flatMap {

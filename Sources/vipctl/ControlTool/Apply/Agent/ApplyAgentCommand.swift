@@ -8,7 +8,7 @@ import TextOutput
 /// standard input, and restores the old file unless the last one was a commit.
 struct ApplyAgentCommand: AsyncParsableCommand {
   static let name: String = "apply-node"
-  static let configuration: CommandConfiguration = CommandConfiguration(commandName: name, shouldDisplay: false)
+  static let configuration = CommandConfiguration(commandName: name, shouldDisplay: false)
   /// After this time without a message, the admin's vipctl counts as lost.
   static let maxSilence: Duration = .seconds(30)
   /// The time for the first request. No heartbeats come while the admin types the password for an earlier node.
@@ -19,7 +19,7 @@ struct ApplyAgentCommand: AsyncParsableCommand {
     let signals: CInt = clinux_signals_as_bytes([SIGINT, SIGTERM, SIGHUP, SIGPIPE], 4)
     var agent: ApplyAgent?
     do {
-      var input: LineChannel = LineChannel(reading: STDIN_FILENO)
+      var input = LineChannel(reading: STDIN_FILENO)
       let greeting = Greeting(isRoot: geteuid() == 0, addresses: HostInterface.ownAddresses)
       try respond(.ready(revision: ApplyProtocol.revision, greeting))
       guard greeting.isRoot else { return try serveThroughSudo(&input, signals: signals) }
@@ -68,7 +68,7 @@ struct ApplyAgentCommand: AsyncParsableCommand {
         return .failure("the first request must take the lock")
       }
       try ApplyProtocol.require(revision)
-      let opened: ApplyAgent = try await ApplyAgent(path: path)
+      let opened = try await ApplyAgent(path: path)
       agent = opened
       return .host(opened.before)
     } catch {

@@ -33,7 +33,7 @@ final class NodeFiles {
     if let problem = trusted.compactMap({ FileTrust().problem(with: $0) }).first { throw CommandFailure(problem) }
     let lock: CInt = open(Self.lockPath, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
     guard lock >= 0 else { throw CommandFailure("\(Self.lockPath): \(systemError(errno))") }
-    var status: stat = stat()
+    var status = stat()
     // A run that has just ended has removed the file that this one has opened.
     guard flock(lock, LOCK_EX | LOCK_NB) == 0, fstat(lock, &status) == 0, status.st_nlink > 0 else {
       close(lock)
@@ -71,7 +71,7 @@ final class NodeFiles {
   func stage(_ contents: [UInt8]) throws {
     let staged: String = ClusterFile.stagedPath(for: path)
     try write(.clusterFile(contents), to: staged)
-    var status: stat = stat()
+    var status = stat()
     if stat(path, &status) == 0 { try require(lchown(staged, status.st_uid, gid_t.max), on: staged) }
   }
 

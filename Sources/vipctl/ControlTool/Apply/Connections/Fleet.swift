@@ -16,7 +16,7 @@ final class Fleet {
 
   /// Starts to connect, and returns at once.
   func start(_ commandLine: AgentCommandLine) throws -> AgentLink {
-    let link: AgentLink = try AgentLink(commandLine)
+    let link = try AgentLink(commandLine)
     links.append(link)
     return link
   }

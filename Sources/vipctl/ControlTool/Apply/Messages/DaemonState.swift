@@ -55,7 +55,7 @@ extension DaemonState {
   /// - Parameter recheck: the daemon's uptime at the recheck; nil if there was none.
   init(_ status: NodeStatus, recheck: Duration?) {
     let addresses: [AddressSummary] = status.summary.addresses
-    let membership: Membership = Membership(
+    let membership = Membership(
       cluster: status.cluster, virtualAddresses: Set(addresses.flatMap(\.addresses)),
       otherNodes: Set(status.peers.map(\.address)))
     self.init(
@@ -94,7 +94,7 @@ struct Membership: Codable, Sendable {
 
   /// Whether `file` continues this cluster. It may rename the cluster, or replace its addresses, but not both.
   func isContinued(by file: ClusterConfiguration) -> Bool {
-    let new: Membership = Membership(of: file, onHostWith: [])
+    let new = Membership(of: file, onHostWith: [])
     if !virtualAddresses.isDisjoint(with: new.virtualAddresses) { return true }
     return cluster == new.cluster
       && (otherNodes.isEmpty && file.nodes.count == 1 || !otherNodes.isDisjoint(with: new.otherNodes))

@@ -31,7 +31,7 @@ struct LineChannel {
     while end == nil {
       guard buffer.count <= Self.maxLineBytes else { throw CommandFailure("a message is longer than 4 MiB") }
       guard Self.wait(for: POLLIN, on: [descriptor], until: .now) else { return .nothing }
-      var chunk: [UInt8] = [UInt8](repeating: 0, count: 65_536)
+      var chunk = [UInt8](repeating: 0, count: 65_536)
       let count: Int = read(descriptor, &chunk, chunk.count)
       guard count > 0 else { return count < 0 && [EAGAIN, EINTR].contains(errno) ? .nothing : .end }
       end = chunk[..<count].firstIndex(of: Self.newline).map { buffer.count + $0 }
@@ -77,7 +77,7 @@ struct LineChannel {
   static func wait(for event: CInt, on descriptors: [CInt], until deadline: ContinuousClock.Instant) -> Bool {
     var entries: [pollfd] = descriptors.map { pollfd(fd: $0, events: Int16(event), revents: 0) }
     while true {
-      let milliseconds: CInt = CInt(clamping: Int(max(0, (deadline - .now) / .milliseconds(1)).rounded(.up)))
+      let milliseconds = CInt(clamping: Int(max(0, (deadline - .now) / .milliseconds(1)).rounded(.up)))
       let count: CInt = poll(&entries, nfds_t(entries.count), milliseconds)
       if count >= 0 || errno != EINTR { return count > 0 }
     }
