@@ -4,7 +4,7 @@ import Status
 /// What the TCP port shows in place of the hashes of cluster files.
 ///
 /// With such a hash, a stranger could test guesses of a password in the file. The nodes still compare the plain hashes
-/// in their encrypted messages, as older versions do, and the Unix socket shows them.
+/// in their encrypted messages, and the Unix socket shows them.
 public enum PublicDigest: Sendable {
   /// Each hash is replaced by its tag under the cluster key.
   case keyed(ClusterKey)

@@ -2,7 +2,7 @@ import Status
 
 /// The format of a line in `history.jsonl`: the JSON of a ``HistoryEntry``, with the format's version as one more key.
 ///
-/// Every later version must read a line, and the previous one too. `StoredFormatTests` has a file of the last release.
+/// The format is frozen. `StoredFormatTests` has a file of each release.
 struct HistoryLine: Codable {
   /// A line without a version has version 1.
   private static let version: Int = 1
@@ -26,7 +26,7 @@ struct HistoryLine: Codable {
   }
 
   func encode(to encoder: any Encoder) throws {
-    // The flat record would read as a move in a version that does not know files. An event opens in all versions.
+    // Format 1 reads a flat record as a move, so a file is stored as an event.
     if let event = entry.fileChange {
       try event.encode(to: encoder)
     } else if entry.hasStandby == nil {

@@ -86,7 +86,9 @@ extension ClusterFileReference.Section {
     path = mapping.path
     title = mapping.title
     keys = mapping.keys.map { key in
-      .init(name: key.name, meaning: key.meaning, example: "\(key.name): \(key.example)")
+      .init(
+        name: key.name, meaning: (key.isRequired ? "Required. " : "") + key.meaning,
+        example: "\(key.name): \(key.example)")
     }
   }
 

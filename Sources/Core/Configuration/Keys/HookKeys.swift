@@ -15,7 +15,7 @@ extension ClusterConfiguration.Program {
         "http", \.request,
         .optional(
           Format(read: ClusterConfiguration.Request.keys.read, write: ClusterConfiguration.Request.keys.inline)),
-        example: "{url: https://ntfy.sh/my-cluster}",
+        example: "{url: https://api.example.com/assign}",
         "Instead of a program: an HTTP request. Its retries honor `Retry-After`."),
       Key(
         "when", example: "[active]",

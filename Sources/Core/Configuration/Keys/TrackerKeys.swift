@@ -23,7 +23,7 @@ extension ClusterConfiguration.Tracker {
           + "the node does not participate while the tracker is down. Default: a weight that ranks a node below every node with "
           + "fewer failed trackers."),
       Key(
-        "interval", example: "1s", "Time between checks. Default: `1s`, for `swarm` `5s`."
+        "interval", example: "1s", "Time between checks, from `10ms` to `1h`. Default: `1s`, for `swarm` `5s`."
       ) { node, tracker in
         // The initializer derives the default timeout from the interval. Only the kind and the weight are read before
         // this key, so nothing else needs to be copied.
@@ -34,7 +34,7 @@ extension ClusterConfiguration.Tracker {
       },
       Key(
         "timeout", example: "500ms",
-        "Time limit for one check. One timeout is not a failure, but two in a row are. Default: the interval, up to five seconds."
+        "Time limit for one check, from `10ms` to `1h`. One timeout is not a failure, but two in a row are. Default: the interval, up to five seconds."
       ) { node, tracker in
         tracker.timeout = try timeFormat.read(node)
       } write: { tracker, _ in
@@ -42,10 +42,10 @@ extension ClusterConfiguration.Tracker {
       },
       Key(
         "rise", \.rise, .integer(1...1000), example: "2",
-        "Consecutive successes needed to mark a failed tracker as up. Default: 1."),
+        "Consecutive successes needed to mark a failed tracker as up, from 1 to 1000. Default: 1."),
       Key(
         "fall", \.fall, .integer(1...1000), example: "1",
-        "Consecutive failures needed to mark a tracker as down. Default: 1."),
+        "Consecutive failures needed to mark a tracker as down, from 1 to 1000. Default: 1."),
       Key(
         "primary", \.isPrimary, .boolean, example: "true",
         "`true`: the check passes only on a database's primary. The addresses are on that node, and on no node while there is none. "

@@ -16,6 +16,8 @@ struct ScriptExecution: Sendable {
   let script: Invocation
   let descriptors: any DescriptorWaiting
   let run: ScriptRun
+  /// Explains why a program could not be started.
+  var explain: @Sendable (String, Errno) -> String = startFailure
 
   /// How often the start of a program that is open for writing is tried. Usually the program is being replaced.
   private static let maxBusyAttempts: Int = 11
@@ -63,7 +65,7 @@ struct ScriptExecution: Sendable {
       } catch  where error == .textFileBusy && attempt < Self.maxBusyAttempts {
         usleep(Self.busyBackoffMicroseconds)
       } catch {
-        var result: CheckResult = failure(startFailure(of: program, error))
+        var result: CheckResult = failure(explain(program, error))
         result.needsNoPrivileges = !isReservedForOtherUsers(program)
         return .failed(result)
       }

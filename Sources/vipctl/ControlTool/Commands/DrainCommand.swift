@@ -10,15 +10,15 @@ struct DrainCommand: AsyncParsableCommand {
     commandName: "drain",
     abstract: "Move this node's addresses to other nodes, for maintenance.",
     discussion: """
-      vipd first lets the successor repeat its health checks, which usually takes a second or two. This node serves until \
-      the successor has the addresses. If that node is not ready, nothing changes, and the command says why. It also refuses \
-      while the cluster file on disk is invalid or was refused, because a reboot usually follows.
+      The successor first repeats its health checks, which usually takes a second or two. If it is ready, it takes the \
+      addresses, and this node serves until then. Otherwise nothing changes, and the command says why. The guide \
+      Maintenance.md has a table of the reasons. A reboot usually follows a drain, so the cluster file on disk must be usable too.
 
-      A drained node takes an address only if no node holds it, and does not replace an unhealthy holder. A drain survives a \
-      restart of vipd. Without --for, it ends when the host boots.
+      A drained node takes an address only if no node holds it, and does not replace an unhealthy holder. The drain lasts \
+      until `vipctl resume`, or until the host boots. With --for, it lasts for that time, also across a reboot.
 
-      vipd cannot see the health of keepalived, or of a node without the same key. With `verify`, the command reports whether \
-      the new holder responds. With `verify`'s `failover`, it takes the drain back if no standby can connect.
+      With `verify`, the command reports whether the new holder responds. With `verify`'s `failover`, it takes the drain \
+      back if no standby can connect. vipd cannot see the health of keepalived, so test such a successor yourself.
 
       With `connections: keep` in the cluster file, open TCP connections continue here, and `vipctl drain --wait && reboot` breaks \
       none of them. Without that key, or if vipd cannot see some connections, --wait says so and does not drain the node.

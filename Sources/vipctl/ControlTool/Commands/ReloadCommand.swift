@@ -14,9 +14,15 @@ struct ReloadCommand: AsyncParsableCommand {
       If the file has errors, or would make things worse, vipd refuses it, says why, and keeps its configuration. An \
       interrupted reload changes nothing either. Warnings go to standard error.
 
-      A file makes things worse if a check fails that is new or has passed so far, if it replaces an address that has a \
-      holder, if a new address is in use or in none of this host's networks, if it removes the holder while no successor \
-      is ready, or if the cluster key is gone. A new check may fail on a drained node, and so may one with `primary`.
+      vipd refuses a file if:
+
+      - a check fails that is new, or has passed so far;
+      - it replaces an address that has a holder;
+      - a new address is in use, or in none of this host's networks;
+      - it removes the holder while no successor is ready;
+      - the cluster key is gone.
+
+      Some checks are meant to fail: any on a drained node, whose services may be stopped, and a `primary` check on a replica.
       """)
 
   @Flag(

@@ -6,23 +6,26 @@ import TextOutput
 /// vipctl wait: returns when the next node may be taken away.
 struct WaitCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "wait", abstract: "Wait until the next node may be taken away.",
+    commandName: "wait", abstract: "Wait until it is safe to take down another node.",
     discussion: """
-      Use it between the nodes of a rolling reboot or upgrade. It makes all nodes repeat their health checks and \
-      probes, and counts only the new results. With --url, it waits for their next regular results instead.
+      Run it between the nodes of a rolling reboot or upgrade. All nodes repeat their health checks and probes. The command \
+      says what it waits for, and returns once the new results show that:
 
-      It returns when this node is healthy, each address is served and has a ready successor, no failback is pending, \
-      and no node has a cluster file on disk that is invalid or was refused. Until then, it says what it waits for. A \
-      third node that is drained or down is no reason, and an address with a single node needs no successor.
+      - this node is healthy, and not drained;
+      - each address is served, and no failback is pending;
+      - each address with several nodes has a ready successor;
+      - no node has an invalid or refused cluster file on its disk.
 
-      Exit codes: 0 the next node may be taken away; 1 the timeout has passed, or vipd cannot be asked; 64 usage error.
+      A third node may be drained or down. With --url, the command cannot ask for new results, and waits for the next regular ones.
+
+      Exit codes: 0 another node may go down; 1 the timeout has passed, or vipd cannot be asked; 64 usage error.
       """)
   private static let pollInterval: Duration = .milliseconds(200)
   /// A healthy cluster takes this long to repeat its checks.
   private static let usualTime: Duration = .seconds(3)
   private static let maxListedAddresses: Int = 4
 
-  @Option(help: ArgumentHelp("Give up after this time, at least 2s. \(TimeSpan.examples)", valueName: "time"))
+  @Option(help: ArgumentHelp("Give up after this time, such as 90s or 2h. At least 2s.", valueName: "time"))
   var timeout = TimeSpan(.seconds(300))
 
   @Option(

@@ -13,9 +13,6 @@ struct AcceptedLosses: Sendable {
     var reason = ""
 
     func matches(_ name: String) -> Bool { patterns.contains { fnmatch($0, name, 0) == 0 } }
-
-    /// Whether the reason refers to a case, usually one that vipd wins in return.
-    func cites(_ name: String) -> Bool { reason.contains("`\(name)`") }
   }
 
   let entries: [Entry]

@@ -35,9 +35,9 @@ struct BenchmarksPage {
   }
 
   private var tables: [String] {
-    var paragraphs = [report.findings]
+    var paragraphs: [String] = []
     if !report.unlistedLosses.isEmpty {
-      paragraphs += ["### Where vipd is unexpectedly worse", table(of: report.unlistedLosses)]
+      paragraphs += ["### Where vipd is worse, for no known reason", table(of: report.unlistedLosses)]
     }
     var shown: [CaseResult] = []
     var reasons: [String] = []
@@ -45,11 +45,10 @@ struct BenchmarksPage {
       let losses = report.acceptedLosses.filter { entry.matches($0.name) }
       guard let first = losses.first else { continue }
       shown += losses
-      shown += report.results.cases.filter { entry.cites($0.name) }
       let faultAndPlace: String = first.name.split(separator: "/").prefix(2).joined(separator: "/")
       reasons.append("- `\(faultAndPlace)`: \(entry.reason)")
     }
-    paragraphs += ["### Where vipd is worse, and we accept it", table(of: shown)]
+    paragraphs += ["### Where vipd is worse by design", table(of: shown)]
     if !reasons.isEmpty { paragraphs.append(reasons.joined(separator: "\n")) }
     paragraphs += ["### Where vipd is better", table(of: report.cases(.better))]
     return paragraphs

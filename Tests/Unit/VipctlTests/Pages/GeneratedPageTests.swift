@@ -7,6 +7,7 @@ import Testing
 
 @testable import ControlTool
 @testable import Daemon
+@testable import ProblemTypes
 @testable import Status
 
 /// The pages and pictures that programs generate. They are committed, so that they can be read without a build. After a
@@ -67,6 +68,24 @@ import Testing
       let isListed = page.contains("`vipd_\(call.output.1)`") || page.contains("`vipd_\(call.output.1){")
       #expect(isListed, "NodeStatus.withEveryMetric has no sample of \(call.output.1)")
     }
+  }
+
+  @Test("The page of problems is up to date")
+  func problems() throws {
+    var page = """
+      # Problems
+
+      Each problem in the status has a kind: `summary.problems[].kind` in the JSON, and the label `kind` of the metric `vipd_problem`. The status adds the cause and a remedy. A release may add kinds. This page is generated from the daemon.
+
+      | kind | the status says | why it matters |
+      |---|---|---|
+
+      """
+    for kind in Problem.Kind.catalog.sorted(by: { $0.rawValue < $1.rawValue }) {
+      let terms = Problem.Terms(of: Problem(kind, ""), on: [], addresses: nil, unanswered: nil)
+      page += "| `\(kind.rawValue)` | \(kind.headline(terms)) | \(kind.consequence) |\n"
+    }
+    try expectCurrent("reference/Problems.md", page)
   }
 
   /// A part of a scenario's transcript.
