@@ -135,21 +135,20 @@ struct JudgmentTests {
     #expect(try BenchmarksPage(report: report).inserted(into: page) == page)
   }
 
-  @Test("The page shows the loss of IP packets on the holder and on the standby in one table")
+  @Test("A win that a loss's reason cites is not among the losses")
   func citedCase() throws {
     let holder = result("port-drops-ip/holder/for-good/plain", failed: [90, 90, 90])
     let standby = result("port-drops-ip/standby/for-good/plain", failed: [0, 0, 0])
-    let uncited = result("port-drops-ip/standby/5s/plain", failed: [0, 0, 0])
-    let report = try Report(results: report(holder, standby, uncited).results, accepted: .committed())
+    let report = try Report(results: report(holder, standby).results, accepted: .committed())
     let page = try BenchmarksPage(report: report).inserted(into: committedPage())
     let table = try #require(page.split(separator: "\n\n").first { $0.contains("| `\(holder.name)` |") })
-    #expect(table.contains(standby.name) && !table.contains(uncited.name))
+    #expect(!table.contains(standby.name) && page.contains("| `\(standby.name)` |"))
   }
 
   @Test("The page gives a cause for each false OK and each false alarm in the results")
   func probeCauses() throws {
     let page = try committedPage()
-    let causes = try #require(page.split(separator: "\n## ").first { $0.hasPrefix("Why the probe was wrong") })
+    let causes = try #require(page.split(separator: "\n## ").first { $0.hasPrefix("When monitoring misleads") })
     for result in try Results(file: Self.resultsPath).cases where result.hasFalseOk || result.hasFalseAlarm {
       let faultAndPlace = result.name.split(separator: "/").prefix(2).joined(separator: "/")
       #expect(causes.contains("`\(faultAndPlace)`"))

@@ -59,7 +59,7 @@ struct SlipTests {
       ("    interval: 300m", "write '300ms'"), ("    verify: {tcp:443}", "a blank after the key: 'tcp: "),
       ("    verify:\n      tcp:443", "a blank after the key: 'tcp: "),
       ("    verify: {tcp: 443}\n    failover: true", "belongs below 'verify'"),
-      ("    priority: 100", "below 'nodes'"), ("    alerts: []", "at the top level"),
+      ("    priority: 100", "below 'nodes'"), ("    alerts: []", "one level up, beside 'virtual_routers'"),
     ] as [(String, String?)])
   func key(lines: String, remark: String?) { expect(Self.clean + lines, saying: remark) }
 

@@ -11,7 +11,7 @@ struct ProblemCatalogTests {
   func isComplete() throws {
     let path = Repository.root + "/Sources/Core/ProblemTypes/ProblemCatalog.swift"
     let source = try String(contentsOfFile: path, encoding: .utf8)
-    let declared = source.matches(of: /static let \w+: Self =[^"]*"(\w+)"/).map { String($0.1) }
+    let declared = source.matches(of: /static let \w+ = Self\(\s*"(\w+)"/).map { String($0.1) }
     #expect(declared.sorted() == Problem.Kind.catalog.map(\.rawValue).sorted())
   }
 

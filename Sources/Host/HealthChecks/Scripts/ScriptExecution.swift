@@ -153,8 +153,9 @@ struct ScriptExecution: Sendable {
     do {
       let end: FileDescriptor = try process.watchEnd()
       defer { try? end.close() }
-      while !hasEnded, !Task.isCancelled {
-        _ = try await descriptors.wait(for: [end.rawValue, pipe.readEnd.rawValue], until: nil)
+      while !hasEnded, !Task.isCancelled,
+        try await descriptors.wait(for: [end.rawValue, pipe.readEnd.rawValue], until: nil)
+      {
         hasEnded = end.isReadable()
         pipe.read(into: run)
       }
@@ -168,6 +169,7 @@ struct ScriptExecution: Sendable {
     if hasEnded { return try process.wait() }
     // A killed process may hang in the kernel.
     let ending: Result<ChildProcess.Ending, any Error> = await blocking { Result { try process.wait() } }
+    pipe.read(into: run)
     if let failure { throw failure }
     return try ending.get()
   }

@@ -7,7 +7,12 @@ import NetworkTypes
 public struct FirstStart {
   private let file: ClusterConfiguration
   private let node: NodeName
-  private let interfaces: [NetworkInterface] = HostInterface.all().map(\.link.interface)
+  /// Without the addresses that a stopped vipd has left until their lease expires.
+  private let interfaces: [NetworkInterface] = HostInterface.all().map { host in
+    var interface: NetworkInterface = host.link.interface
+    interface.addresses.removeAll(where: \.isOurs)
+    return interface
+  }
 
   /// Nil if this host is none of the file's nodes.
   public init?(with file: ClusterConfiguration) {
