@@ -112,6 +112,7 @@ struct FittestDaemon: ControlSource {
        "address_conflicts": [], "pid": 1, "clock": {"steps": 0, "last_step_seconds": null, "since_last_step_seconds": null},
        "summary": {"level": "ok", "verdict": "", "problems": [], "addresses": []},
        "configuration": {"file": "f", "digest": "d", "loaded_seconds": 1},
+       "freshness": {"requested_at": null, "rechecked_at": {}, "max_regular_age_seconds": 1, "files_examined_at": 1},
        "connections": {"open": 0, "old": 0, "oldest": [], "keeping": false, "old_elsewhere": {}, "abandoned": 0,
                        "resets": 0, "ignored": []},
        "timer_delay": {"timers": 0, "max_seconds": 0, "last_seconds": 0, "sum_seconds": 0, "buckets": []},

@@ -83,6 +83,18 @@ struct ServiceTrackerTests {
   }
 
   @Test(
+    "A check that passes on a redirect to HTTPS says so, but not one to a login",
+    arguments: ["https://127.0.0.1/", "/login"])
+  func redirect(location: String) async throws {
+    let server = try await StandInServer { _ in
+      .rawAndClose("HTTP/1.1 301 Moved\r\nLocation: \(location)\r\nContent-Length: 0\r\n\r\n")
+    }
+    let report = try await firstReport(.http(ClusterConfiguration.HTTPCheck(server.service)))
+    try await server.close()
+    #expect(report.isUp == true && (report.redirect == nil) == (location == "/login"))
+  }
+
+  @Test(
     "The advice for a rejected check begins with a cure that keeps the check meaningful, and fits into a report",
     arguments: [(401, "see \"Check past a login\""), (403, "allow loopback"), (404, "correct its `url`"), (502, nil)]
       as [(Int, String?)])

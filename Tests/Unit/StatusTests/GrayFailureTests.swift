@@ -69,4 +69,14 @@ struct GrayFailureTests {
     let evidence = clusterView(local, reports: ["swarm2": standby]).demotionEvidence
     #expect(evidence.values.map(\.areHooksUnfinished) == [holdsBack])
   }
+
+  @Test("After the drain of a lossy node, its own failed probes cast no doubt on the new holder")
+  func afterDrain() {
+    var local = swarm1()
+    local.report.roles[0].reachability = Reachability(hasSucceeded: true)
+    var reports = ["swarm2": report(priority: 1, isDrained: true), "swarm3": report(priority: 100)]
+    reports["swarm2"]?.report.roles[0].reachability = Reachability(result: .unreliable, lossPercent: 30)
+    reports["swarm3"]?.report.roles[0].reachability = Reachability(result: .reachable)
+    #expect(clusterView(local, reports: reports).summary.addresses[0].state == .reachable)
+  }
 }

@@ -44,6 +44,7 @@ struct ClusterChecks {
 
   private mutating func checkAlerts() {
     for (alert, place) in zip(cluster.alerts, root.entries(of: "alerts")) {
+      diagnostics.checkArguments(of: alert, at: place["run"] ?? place)
       guard let request = alert.request else { continue }
       diagnostics.checkRequest(request, at: place["http"], senders: cluster.nodes.map(\.name))
       diagnostics.checkAlert(request, at: place["http"])
@@ -90,7 +91,7 @@ struct ClusterChecks {
       diagnostics.add(
         NameChecks.references(tracker.nodes, in: yaml["nodes"], known: cluster.nodes.map(\.name), noun: "node"))
       if case .script(let script) = tracker.kind, let mistake = ShellLineMistake(in: script.command) {
-        if mistake == .curlIgnoresStatus {
+        if mistake.isOnlyWarning {
           diagnostics.warn(mistake.message, at: yaml["script"], hint: mistake.cure)
         } else {
           diagnostics.error(mistake.message, at: yaml["script"], hint: mistake.cure)

@@ -1,5 +1,7 @@
 // Warnings about hooks and alerts that are valid, but probably mean something else.
 
+import TextOutput
+
 extension Diagnostics {
   mutating func checkHooks(_ hooks: [ClusterConfiguration.Program], at place: YAMLNode?) {
     guard let place else { return }
@@ -9,6 +11,7 @@ extension Diagnostics {
       entries = elements
     }
     for (hook, entry) in zip(hooks, entries) {
+      checkArguments(of: hook, at: entry["run"] ?? entry)
       guard let request = hook.request else { continue }
       checkBraces(in: request, around: ClusterConfiguration.Request.placeholders, at: entry["http"])
     }
@@ -22,9 +25,22 @@ extension Diagnostics {
       hint: #"add the message: body: "${status}""#)
   }
 
+  /// Only a request has placeholders, and only a shell expands variables.
+  mutating func checkArguments(of program: ClusterConfiguration.Program, at place: YAMLNode) {
+    let names: [String] = ClusterConfiguration.Request.placeholders + ClusterConfiguration.Request.alertPlaceholders
+    let spellings: [String] = ["$VIPD_", "${VIPD_"] + names.map { "${\($0)}" }
+    guard !program.command.contains(where: { $0.baseName.hasSuffix("sh") || $0 == "-c" }),
+      program.command.contains(where: { word in spellings.contains { word.contains($0) } })
+    else { return }
+    warn(
+      "a program gets its arguments as they are, without placeholders or variables", at: place,
+      hint: "use 'http', or read the variables VIPD_… in a script")
+  }
+
   private mutating func checkPathsOnOwnLines(_ words: [YAMLNode]) {
-    guard words.count > 1, words[0].position.line != words[1].position.line,
-      words.allSatisfy({ $0.text?.isAbsolutePath == true })
+    guard words.count > 1, words[0].position.line != words[1].position.line, words[1].text?.isAbsolutePath == true,
+      let first = words[0].text,
+      first.baseName.wholeMatch(of: /(ba|da|k|z)?sh|python[\d.]*|perl|ruby|env|nice|setsid/) == nil
     else { return }
     warn(
       "this path is an argument of the first program, and not a second hook", at: words[1],

@@ -13,12 +13,20 @@ public enum ShellLineMistake: Sendable {
   case pgrepFindsTimeout
   /// `curl -s http://127.0.0.1/`. An admin may mean that any response will do.
   case curlIgnoresStatus
+  /// `pgrep nginx || echo down`, or `curl -f http://127.0.0.1/?a=1&b=2`
+  case resultIsLost
+
+  /// Whether an admin may mean it.
+  var isOnlyWarning: Bool { self == .curlIgnoresStatus || self == .resultIsLost }
 
   public init?(in words: [String]) {
     let script = ScriptCommand(words)
     let command = Command(Array(script.program))
     if let line = script.shellLine {
-      self.init(inLine: line, isPOSIX: ["sh", "dash"].contains(command.program))
+      self.init(
+        inLine: line, isPOSIX: ["sh", "dash"].contains(script.shell.first?.baseName) && words[0].baseName != "busybox")
+      // With these options, an earlier command can fail the line.
+      if self == .resultIsLost, script.shell.contains(where: { $0.wholeMatch(of: /-\w*[eo]\w*/) != nil }) { return nil }
     } else if command.searchesOwnTimeout {
       self = .pgrepFindsTimeout
     } else if command.ignoresHTTPStatus {
@@ -40,9 +48,10 @@ public enum ShellLineMistake: Sendable {
       self = .grepFindsItself
     } else if pipelines.joined().contains(where: \.searchesOwnTimeout) {
       self = .pgrepFindsTimeout
-    } else if pipelines.joined().contains(where: \.ignoresHTTPStatus), pipelines.joined().allSatisfy(\.examinesNothing)
-    {
+    } else if !code.contains("$("), !code.contains("`"), Self.reliesOnCurlAlone(Array(pipelines.joined())) {
       self = .curlIgnoresStatus
+    } else if code.contains(endThatAlwaysSucceeds), !code.contains(/&&|exit|exec|set |kill|[(`{]/) {
+      self = .resultIsLost
     } else {
       return nil
     }
@@ -54,6 +63,7 @@ public enum ShellLineMistake: Sendable {
     case .grepFindsItself: "grep finds itself in the output of ps, so this check does not notice a dead service"
     case .pgrepFindsTimeout: "pgrep -f finds the timeout command, so this check does not notice a dead service"
     case .curlIgnoresStatus: "curl succeeds with any HTTP status, so this check passes on a proxy's 502"
+    case .resultIsLost: "only the line's last command counts, and that succeeds without the service"
     }
   }
 
@@ -63,6 +73,7 @@ public enum ShellLineMistake: Sendable {
     case .grepFindsItself: "use a 'process' tracker, or put the pattern's first letter in brackets: '[n]ginx'"
     case .pgrepFindsTimeout: "remove that command, and set the tracker's 'timeout'"
     case .curlIgnoresStatus: "add '--fail', or use an 'http' tracker"
+    case .resultIsLost: "end the line with the command that tests the service, and quote a URL that has '&'"
     }
   }
 
@@ -78,6 +89,15 @@ public enum ShellLineMistake: Sendable {
       let word: String = pattern.replacing(".*", with: ".").replacing(" ", with: "_").description
       return Command.isPlain(word) && !text.dropFirst().dropLast().contains(where: "\\$".contains) ? word : "?"
     }
+  }
+
+  /// Whether the commands are careless curls, and others that cannot read their output.
+  private static func reliesOnCurlAlone(_ commands: [Command]) -> Bool {
+    let neutral: Set<String> = [
+      "", "[", "[[", "test", "true", "false", "exit", "echo", "logger", "sleep", "set", "fi", "}",
+    ]
+    let others: [Command] = commands.filter { !neutral.contains($0.program) }
+    return !others.isEmpty && others.allSatisfy(\.ignoresHTTPStatus)
   }
 
   /// Whether the pipeline is `ps`, one `grep` that matches its own command line, and nothing that could drop that line.
@@ -100,7 +120,9 @@ private struct Command {
   }
 
   init(_ words: [String]) {
-    let command: ArraySlice<String> = words.drop(while: Self.keywords.contains).prefix { !$0.contains(">") }
+    let isRedirection: (Int) -> Bool = { words[$0].contains(">") || $0 > 0 && words[$0 - 1].hasSuffix(">") }
+    let command: ArraySlice<String> = words.indices.filter { !isRedirection($0) }.map { words[$0] }
+      .drop { Self.keywords.contains($0) || $0.contains("=") && $0.first?.isLetter == true }
     program = command.first?.baseName ?? ""
     arguments = Array(command.dropFirst())
   }
@@ -137,15 +159,16 @@ private struct Command {
   /// Whether this is a curl that asks a web server, without `--fail`, and without a file that could have that option.
   var ignoresHTTPStatus: Bool {
     if program == "timeout" { return Command(Array(arguments.drop { $0.baseName != "curl" })).ignoresHTTPStatus }
-    guard program == "curl", !options.contains(where: "fK".contains) else { return false }
+    // A value may follow these options without a blank, as in `-o/tmp/foo`.
+    let flags: [Substring] = arguments.filter { $0.hasPrefix("-") && !$0.hasPrefix("--") }.map {
+      $0.prefix { !"odHAuw".contains($0) }
+    }
+    let hasVariableOptions: Bool = arguments.dropLast().contains { $0.hasPrefix("$") }
+    guard program == "curl", !flags.joined().contains(where: "fK".contains), !hasVariableOptions else { return false }
     return !arguments.contains { word in
       let hasOtherScheme: Bool = word.contains("://") && !word.lowercased().hasPrefix("http")
       return hasOtherScheme || ["--fail", "--fail-with-body", "--config"].contains(word)
     }
-  }
-
-  var examinesNothing: Bool {
-    ["curl", "exit", "echo", "sleep", "set", "fi", "}", ""].contains(program) || ignoresHTTPStatus
   }
 
   var searchesOwnTimeout: Bool {
@@ -158,4 +181,6 @@ private nonisolated(unsafe) let quoteOrComment: Regex<Substring> = #/'[^']*'|"(?
 private nonisolated(unsafe) let pipelineEnd: Regex<Substring> = #/&&|\|\||[;()`\n]/#
 /// As in `[ $(ps aux | grep -c nginx) -gt 1 ]`.
 private nonisolated(unsafe) let comparisonThatAllowsForGrep: Regex<Substring> =
-  #/(?:-gt|-le|-eq|-ne|=) +(?!0\b)\S|(?:-ge|-lt) +(?![01]\b)\S/#
+  #/(?:-gt|-le|-eq|-ne|=) +(?!0\b)\S|(?:-ge|-lt) +(?![01]\b)\S|\(\(|\[\[.*[<>] *[1-9]/#
+private nonisolated(unsafe) let endThatAlwaysSucceeds: Regex<Substring> =
+  #/[|;] *(?:echo|true|head|tail|cat|tee|wc|logger)(?: [^;&|\n]*)?\s*$|\?\S*&\w+=[^\s;|]*\s*$/#

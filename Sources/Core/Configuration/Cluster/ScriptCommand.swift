@@ -60,10 +60,17 @@ public struct ScriptCommand: Sendable, Hashable {
     return words.dropFirst().drop { $0.contains("=") && !$0.hasPrefix("-") }
   }
 
+  /// A shell and its arguments, also after `timeout`; empty for other commands.
+  var shell: ArraySlice<String> {
+    let isTimed: Bool = program.first?.baseName == "timeout"
+    let rest: ArraySlice<String> =
+      isTimed ? program.dropFirst().drop { $0.hasPrefix("-") || $0.first?.isNumber == true } : program
+    return rest.first.map { Self.shells.contains($0.baseName) } == true ? rest : []
+  }
+
   /// Which word a shell runs because of `-c`: the first one after its options. Nil for other commands. sh(1)
   public var indexOfShellLine: Int? {
-    guard let shell = program.first, Self.shells.contains(shell.baseName) else { return nil }
-    var rest: ArraySlice<String> = program.dropFirst()
+    var rest: ArraySlice<String> = shell.dropFirst()
     var hasLine: Bool = false
     while let option = rest.first, option.hasPrefix("-") || option.hasPrefix("+") {
       rest.removeFirst()

@@ -29,7 +29,9 @@ public enum AddressSlip {
   private static func hint(for first: String, followedBy rest: [String]) -> String? {
     if rest[0] == "dev" { return "name the interface in a mapping: {address: ADDRESS, interface: NAME}" }
     if rest[0] == "label" { return "name the label in a mapping: {address: ADDRESS, label: NAME}" }
-    if let mask = rest.first(where: { $0.hasPrefix("255.") }), let address = InterfaceAddress("\(first)/\(mask)") {
+    if let mask = rest.first(where: { $0.hasPrefix("255.") }),
+      let address = InterfaceAddress("\(first.prefix { $0 != "/" })/\(mask)")
+    {
       return "write '\(address)', with the prefix length in place of the netmask"
     }
     if InterfaceAddress(first + rest.joined()) != nil { return "remove the blank" }

@@ -187,7 +187,10 @@ extension Format<Duration> {
     .text(
       "a duration from \(range.lowerBound.written) to \(range.upperBound.written)",
       hint: { text in
-        if text.allSatisfy({ $0.isNumber || $0 == "." }) { return "add the unit: '\(text)s' or '\(text)ms'" }
+        if text.allSatisfy({ $0.isNumber || $0 == "." }) {
+          let isTooManySeconds: Bool = Duration(written: text + "s").map { $0 > range.upperBound } == true
+          return isTooManySeconds ? "add the unit: write '\(text)ms'" : "add the unit: '\(text)s' or '\(text)ms'"
+        }
         guard Duration(written: text) != nil else {
           return "the units are ms, s, m, and h, one at a time: '90s', not '1m30s'"
         }

@@ -86,8 +86,8 @@ extension ClusterConfiguration.NodeEntry {
     "the IP address of a host",
     hint: { text in
       guard let beforeSlash = text.split(separator: "/").first, let address = IPAddress(beforeSlash) else {
-        return text.contains(where: \.isWhitespace)
-          ? "write several addresses as a list: [A, B]" : "host names are not allowed"
+        if text.contains(where: \.isWhitespace) { return "write only the address, or several as a list: [A, B]" }
+        return text.contains(where: \.isLetter) && !text.contains(":") ? "host names are not allowed" : nil
       }
       return AddressSlip.unusable(address) ?? "write '\(address)', without a prefix length"
     },

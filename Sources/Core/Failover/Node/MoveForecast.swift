@@ -86,8 +86,12 @@ public struct MoveForecast {
     let next = successor(of: held, among: Array(candidates.values))
     if let name = candidates.first(where: { $0.value == next })?.key {
       let isForFault: Bool = holder == node.conditions.name && !own.isHealthy
-      let isFailback: Bool = held.participates && held.isHealthy
-      return .handover(new.name, from: holder, to: name, isForFault ? .healthySuccessor : isFailback ? .sameFiles : nil)
+      let priorities: [[Priority?]] = [router.configuration, new].map { configuration in
+        [configuration.healthyPriority] + configuration.families.flatMap(\.peers).map(\.healthyPriority)
+      }
+      let awaitsFiles: Bool = held.participates && held.isHealthy && priorities[0] != priorities[1]
+      return .handover(
+        new.name, from: holder, to: name, isForFault ? .healthySuccessor : awaitsFiles ? .sameFiles : nil)
     }
     guard held.participates else { return .loss(new.name, from: holder) }
     return new.canReconfigureInPlace(from: router.configuration) ? nil : .restart(new.name, on: holder)

@@ -54,8 +54,9 @@ struct AddressLocator {
     let observers = members.filter { !holders.contains($0.node) && $0.since >= OutsideView.settlingTime }
     let isReached = observers.contains { $0.role.reachability?.result == .reachable }
     for observer in observers {
-      // A demoted node's network may still be broken, so its failure casts no doubt on another node's success.
-      if isReached, observer.role.isDemoted, observer.role.reachability?.isFailure == true { continue }
+      // The network of a demoted or drained node may still be broken, so its failure casts no doubt on another's success.
+      let isSuspect: Bool = observer.role.isDemoted || observer.known.report.isDrained
+      if isReached, isSuspect, observer.role.reachability?.isFailure == true { continue }
       view.nodes[observer.node] = observer.role.reachability
     }
     // Older attempts went to the previous holder. A drained observer alone may be the one that loses packets.

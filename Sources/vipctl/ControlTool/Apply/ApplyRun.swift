@@ -69,7 +69,9 @@ struct ApplyRun {
   func carryOut(asks: Bool) throws {
     let changing: [String] = nodes.filter(\.needsChange).map(\.name)
     if !changing.isEmpty {
-      guard try !asks || fleet.confirms("Apply it to \(changing.inWords), in this order?") else {
+      guard
+        try !asks || fleet.confirms("Apply it to \(changing.inWords)\(changing.count > 1 ? ", in this order" : "")?")
+      else {
         throw CommandFailure("no node was changed")
       }
       try rollOut()

@@ -27,6 +27,12 @@ struct EditCommand: ParsableCommand {
 
   @OptionGroup var options: ApplyOptions
 
+  private struct Conflict: Error, CustomStringConvertible {
+    let nodes: [String]
+
+    var description: String { "no node was changed, because the file on \(nodes.inWords) has changed meanwhile" }
+  }
+
   func run() throws {
     guard isatty(STDIN_FILENO) == 1, Terminal.isTerminal else {
       throw CommandFailure("there is no terminal for an editor (in a script, use `vipctl apply`)")
@@ -43,7 +49,8 @@ struct EditCommand: ParsableCommand {
       draft.remove()
     } catch {
       guard (try? draft.contents()) == original else {
-        throw CommandFailure("\(error)\nYour edit is kept as \(draft.path).")
+        let next: String = error is Conflict ? "Merge it into the present file" : "`vipctl apply` can install it"
+        throw CommandFailure("\(error)\nYour edit is kept as \(draft.path). \(next).")
       }
       guard draft.removeOnlyCopy() else {
         throw CommandFailure("\(error)\nYour editor has left files in \(draft.directory).")
@@ -78,11 +85,7 @@ struct EditCommand: ParsableCommand {
         for warning in outcome.diagnostics { Terminal.report(warning.description) }
         var run = try ApplyRun(contents, file: file, options, through: fleet)
         let changed: [String] = run.nodesWithFileChanged(since: original, .now - begin)
-        guard changed.isEmpty else {
-          throw CommandFailure(
-            "no node was changed, because the file on \(changed.inWords) has changed meanwhile (merge your edit into it)"
-          )
-        }
+        guard changed.isEmpty else { throw Conflict(nodes: changed) }
         try run.plan(draft: nil)
         return try run.carryOut(asks: true)
       } catch  where error is InvalidClusterFile || error is ApplyRun.Refusal {

@@ -34,9 +34,9 @@ enum Programs {
     let environment: [String: String] = ChildProcess.ownEnvironment.merging(["SYSTEMD_COLORS": "0"]) { _, new in new }
     let process = try ChildProcess(
       words, environment: environment, directory: "/", input: null, output: output, errors: null)
-    let end: FileDescriptor = try process.watchEnd()
-    defer { try? end.close() }
-    guard end.isReadable(within: timeout) else {
+    let end: FileDescriptor? = try? process.watchEnd()
+    defer { try? end?.close() }
+    guard end?.isReadable(within: timeout) == true else {
       kill(process.id, SIGKILL)
       // It may hang in the kernel.
       HostThread.run { _ = try? process.wait() }

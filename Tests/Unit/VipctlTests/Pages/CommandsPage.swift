@@ -36,6 +36,8 @@ struct CommandsPage {
   var markdown: String {
     var page =
       "# Commands\n\nThis page is generated from each command's `--help`. All commands also have `--version`.\n"
+    let links: [String] = commands.map { "[`\($0.title)`](#\($0.title.replacing(" ", with: "-")))" }
+    page += "\n\(links.joined(separator: ", "))\n"
     var sharedOptions: [String] = []
     for command in commands {
       let own = command.options.filter { !isShared($0) }

@@ -77,12 +77,15 @@ import Testing
 
       Each problem in the status has a kind: `summary.problems[].kind` in the JSON, and the label `kind` of the metric `vipd_problem`. The status adds the cause and a remedy. A release may add kinds. This page is generated from the daemon.
 
+      Some kinds read alike. `failed_hook` is about a hook that is retried, and `failed_script` about one that runs once. `no_holder` is about a virtual router, and `orphaned_address` about an address that the holder's file lacks. `several_holders` follows from the nodes' reports, and `split_brain` from one node's own observation.
+
       | kind | the status says | why it matters |
       |---|---|---|
 
       """
     for kind in Problem.Kind.catalog.sorted(by: { $0.rawValue < $1.rawValue }) {
-      let terms = Problem.Terms(of: Problem(kind, ""), on: [], addresses: nil, unanswered: nil)
+      let terms = Problem.Terms(
+        of: Problem(kind, node: "NODE", address: "ADDRESS", ""), on: [], addresses: nil, unanswered: nil)
       page += "| `\(kind.rawValue)` | \(kind.headline(terms)) | \(kind.consequence) |\n"
     }
     try expectCurrent("reference/Problems.md", page)
