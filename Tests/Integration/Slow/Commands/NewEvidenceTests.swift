@@ -66,7 +66,7 @@ struct NewEvidenceTests {
   func removal() async throws {
     try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
       try await cluster.holder(is: "n1")
-      try cluster["n2"].perform("ip route add default via 10.0.10.1")
+      for node in cluster.testbed.nodes { try node.perform("ip route add default via 10.0.10.1") }
       try await cluster.wait(until: "n2 has saved its route") {
         try cluster["n2"].shell("cat /run/vipd/state.json").contains("uplinks")
       }
