@@ -96,7 +96,8 @@ struct DrainProcedureTests {
 
   @Test(arguments: rows)
   func steps(row: Row) {
-    var procedure = DrainProcedure(after: row.before, isForced: row.isForced, waitLimit: row.waitLimit)
+    var procedure = DrainProcedure(
+      after: row.before, first: row.before, isForced: row.isForced, waitLimit: row.waitLimit)
     var steps = ["\(procedure.step)"]
     for (second, outcome) in row.outcomes.enumerated() {
       procedure.record(outcome, at: .seconds(second))
@@ -104,5 +105,15 @@ struct DrainProcedureTests {
     }
     #expect(steps.elementsEqual(row.steps) { $0.hasPrefix($1) }, "\(steps)")
     #expect(row.words.isEmpty || steps.last?.contains(row.words) == true, "\(steps)")
+  }
+
+  @Test("An outage that appears only while the command waits does not excuse the new holder", arguments: [true, false])
+  func outageDuringWait(wasReachable: Bool) {
+    let procedure = DrainProcedure(
+      after: Self.status(holder: Self.node, verify: .unreachable),
+      first: Self.status(holder: Self.node, verify: wasReachable ? .reachable : .unreachable), isForced: false,
+      waitLimit: nil)
+    let moved = if case .checkNewHolders(let moved) = procedure.step { moved } else { [AddressSummary]() }
+    #expect(moved.map(\.state.isFailure) == [!wasReachable])
   }
 }

@@ -71,7 +71,8 @@ struct DrainCommand: AsyncParsableCommand {
       for line in success.before.successorLines(confirmedBy: after) { Terminal.writeToStandardError(line) }
     }
     Terminal.write(printable(success.confirmation.message) + "\n")
-    try await perform(DrainProcedure(after: before, isForced: force, waitLimit: wait?.duration), on: before.node)
+    try await perform(
+      DrainProcedure(after: before, first: status, isForced: force, waitLimit: wait?.duration), on: before.node)
     if wait != nil { Terminal.write("no connections are left on \(printable(before.node))\n") }
   }
 

@@ -43,12 +43,19 @@ struct DrainProcedure: Sendable {
 
   /// - Parameters:
   ///   - before: the status from just before the drain.
+  ///   - first: the status from the start of the command, which may have waited since.
   ///   - waitLimit: nil without --wait.
-  init(after before: NodeStatus, isForced: Bool, waitLimit: Duration?) {
+  init(after before: NodeStatus, first: NodeStatus, isForced: Bool, waitLimit: Duration?) {
     self.before = before
     self.isForced = isForced
     self.waitLimit = waitLimit
-    moved = before.summary.addresses.filter { $0.holders.contains(before.node) }
+    moved = before.summary.addresses.filter { $0.holders.contains(before.node) }.map { address in
+      // A failure that shows only during that wait may be the successor's own, if it was the only observer.
+      var address: AddressSummary = address
+      let earlier: AddressSummary? = first.summary.addresses.first { $0.virtualRouter == address.virtualRouter }
+      address.state = max(address.state, earlier?.state ?? address.state)
+      return address
+    }
     step = .succeed
     if moved.contains(where: { $0.outsideView != nil }) {
       step = .checkNewHolders(of: moved)
