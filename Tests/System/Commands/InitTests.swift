@@ -154,7 +154,7 @@ struct InitTests {
         #expect(try outcome.get().trackers[0].kind == .http(expected) && outcome.diagnostics.isEmpty, "\(text)")
         #expect(text.contains("add `verify: false`") == expected.isSecure && !text.contains("default site"))
         #expect(text.firstMatch(of: /\n +verify: \{tcp: (\d+)/)?.1 == verifiedPort)
-        #expect(output.contains("asks its own server for www.example.com") && output.contains("needs an address"))
+        #expect(output.contains("asks its own server for www.example.com") && output.contains("needs its address"))
       }
     }
   }
