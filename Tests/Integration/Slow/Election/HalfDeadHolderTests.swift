@@ -22,7 +22,11 @@ struct HalfDeadHolderTests {
       let client = try await cluster.client()
       try await cluster.wait(until: "n3 knows of the holder") { try cluster.moves(on: "n3").last?.to == "n1" }
       let before = try cluster.moves(on: "n3").count
-      for other in ["n2", "n3", "client"] { try cluster.testbed.block(from: cluster[other], to: cluster["n1"]) }
+      // Each standby gives up on n1 by the age of its own last acknowledged hello. If n3's were older, n3 could take over
+      // a second before n2.
+      try cluster.testbed.block(from: cluster["n2"], to: cluster["n1"])
+      try await Task.sleep(for: .seconds(1))
+      for other in ["n3", "client"] { try cluster.testbed.block(from: cluster[other], to: cluster["n1"]) }
       try await client.waitForAnswer(from: "n2", for: .seconds(4))
       #expect(client.stop().responders == ["n1", "n2"])
       let moves = try cluster.moves(on: "n3").dropFirst(before)
