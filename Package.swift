@@ -302,7 +302,7 @@ let firstTier: [Target] = [
       "Daemon", "Failover", "Peers", "ProblemTypes", "RouterTypes", "VRRP", "Configuration", "Status", "HealthChecks",
       "HookScheduling", "ProtocolFixtures", "Testbed", "NetworkTypes", "TextOutput", "ConfigurationFiles",
     ],
-    exclude: ["0.11.6", "0.12.0", "0.13.0"]),
+    exclude: ["0.11.6", "0.12.0", "0.13.0", "0.14.0"]),
   tests("BenchmarkTests", ["benchmark", "Configuration"]),
   tests("CompareTests", ["compare", "Testbed", "NetworkTypes"]),
 

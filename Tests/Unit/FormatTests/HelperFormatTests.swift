@@ -106,6 +106,7 @@ struct HelperFormatTests {
       (Release.v0_11_6, "fa3c5be901dc4f75", ["5bfa3902f4ea20f6", "c20eb87fddc67c40"]),
       (Release.v0_12_0, "45d69aeccfdb9393", ["5bfa3902f4ea20f6", "d81df9a38340009f", "c20eb87fddc67c40"]),
       (Release.v0_13_0, "45d69aeccfdb9393", ["5bfa3902f4ea20f6", "d81df9a38340009f", "c20eb87fddc67c40"]),
+      (Release.v0_14_0, "45d69aeccfdb9393", ["5bfa3902f4ea20f6", "d81df9a38340009f", "c20eb87fddc67c40"]),
     ])
   func digests(release: Release, file: String, alerts: [String]) throws {
     let outcome = try release.cluster("every-job")

@@ -15,7 +15,9 @@ struct Release: Sendable, CustomTestStringConvertible {
   static let v0_12_0 = Release(version: "0.12.0")
   // swift-format-ignore: AlwaysUseLowerCamelCase
   static let v0_13_0 = Release(version: "0.13.0")
-  static let all = [v0_11_6, v0_12_0, v0_13_0]
+  // swift-format-ignore: AlwaysUseLowerCamelCase
+  static let v0_14_0 = Release(version: "0.14.0")
+  static let all = [v0_11_6, v0_12_0, v0_13_0, v0_14_0]
 
   let version: String
 

@@ -74,27 +74,39 @@ struct StoredFormatTests {
     #expect(members.heldAddresses?.map(\.description).sorted() == ["10.0.10.39", "10.0.10.40", "10.0.10.41"])
   }
 
-  @Test("A state file of 0.13.0 with the hooks' roles, and an address for which a reload was refused")
-  func refusedAddresses() throws {
-    let state = read(try Release.v0_13_0.text("state-restart.json")).state
+  @Test("A state file of 0.14.0 with a timed drain, and the digest of the cluster file in effect")
+  func fileDigest() throws {
+    let state = read(try Release.v0_14_0.text("state.json")).state
+    let drain = try #require(state.drain)
+    #expect(drain.isForced && drain.length == .seconds(3600) && drain.until == 1_799_524_014.5083063)
+    #expect(state.fileDigest == "45d69aeccfdb9393")
+  }
+
+  @Test(
+    "A state file with the hooks' roles, and an address for which a reload was refused",
+    arguments: [Release.v0_13_0, Release.v0_14_0])
+  func refusedAddresses(release: Release) throws {
+    let state = read(try release.text("state-restart.json")).state
     #expect(state.hookRoles?.roles == ["main": .backup, "second": .backup])
     #expect(state.refusedAddresses?.map(\.description) == ["10.0.10.42"])
   }
 
-  @Test("A state file of 0.13.0 with a static address that the host must give up")
-  func staticCopies() throws {
-    let state = read(try Release.v0_13_0.text("state-static.json")).state
+  @Test("A state file with a static address that the host must give up", arguments: [Release.v0_13_0, Release.v0_14_0])
+  func staticCopies(release: Release) throws {
+    let state = read(try release.text("state-static.json")).state
     #expect(state.members?.staticCopies?.map(\.description) == ["10.0.10.43"])
   }
 
   @Test(
-    "The state files of 0.13.0 with a demotion of each kind",
+    "The state files of 0.13.0 and 0.14.0 with a demotion of each kind",
     arguments: [
       ("state", Demotion.Kind.unreachableHolder), ("state-closed", .closedStandby), ("state-expired", .expired),
     ])
   func storedDemotionKind(name: String, kind: Demotion.Kind) throws {
-    let state = read(try Release.v0_13_0.text("\(name).json")).state
-    #expect(state.members?.demotions?.values.map(\.kind) == [kind])
+    for release in [Release.v0_13_0, Release.v0_14_0] {
+      let state = read(try release.text("\(name).json")).state
+      #expect(state.members?.demotions?.values.map(\.kind) == [kind], "\(release.version)")
+    }
   }
 
   @Test(
@@ -246,6 +258,22 @@ struct StoredFormatTests {
     for (cause, kind) in kinds { #expect(entries.first { $0.cause == cause }?.kind == kind) }
   }
 
+  @Test("A history of 0.14.0 with the cluster files that have taken effect")
+  func historyWithFiles() throws {
+    let (entries, errors) = try openHistory(Release.v0_14_0.text("history.jsonl"))
+    #expect(entries.count == 50 && errors == [])
+    #expect(entries.compactMap(\.fileChange).count == 4)
+    let kinds: [String: HistoryEntry.Kind] = [
+      "vipd has started with a changed file, which was not tried": .file(node: "n1"),
+      "main changed; removed 10.0.10.42/24; main: addresses changed": .file(node: "n1"),
+      "an admin drained n1": .move(from: "n1", to: "n2"),
+      "n1 is next, but not ready: it has lost its default route": .standby(
+        isReady: false, holder: "n2", virtualRouters: ["main", "second"]),
+      "port 8080 of 10.0.10.40 times out": .outage(.seconds(5), observers: ["n3"]),
+    ]
+    for (cause, kind) in kinds { #expect(entries.first { $0.cause == cause }?.kind == kind) }
+  }
+
   @Test("Each line is written with the same keys and values, and a version", arguments: Release.all)
   func writtenHistory(release: Release) throws {
     for text in try release.lines("history.jsonl") {
@@ -303,7 +331,10 @@ struct StoredFormatTests {
 
   @Test(
     "The cluster key",
-    arguments: [(Release.v0_11_6, "3a15df9d"), (Release.v0_12_0, "07df077c"), (Release.v0_13_0, "e282fd32")])
+    arguments: [
+      (Release.v0_11_6, "3a15df9d"), (Release.v0_12_0, "07df077c"), (Release.v0_13_0, "e282fd32"),
+      (Release.v0_14_0, "f3bba175"),
+    ])
   func clusterKey(release: Release, fingerprint: String) throws {
     let keys = try KeyFile(paths: ["\(release.directory)/key"], startsAsRoot: false).read().keys
     #expect(keys?.sealing.fingerprint == fingerprint && keys?.alsoAccepted == [])
@@ -315,6 +346,7 @@ struct StoredFormatTests {
       (Release.v0_11_6, "4bd2562d9a062209649b097375d364b88ebab8660728f9b6274c604e2f75beb3"),
       (Release.v0_12_0, "9816ea9ad767dd30fc30136c6592f1eb9c3f7f1bc9d52e32175fdfb9e5a6db3e"),
       (Release.v0_13_0, "9e0b9ee4bebf31443e47e10ee22d3e3d4ec68f9eeb753fb3933a618f1ee4d635"),
+      (Release.v0_14_0, "6b3379bc597ef23915202b1185c2a2c8e9a49e968dc1cd97074c4a4b26871d09"),
     ])
   func signingKey(release: Release, expected: String) throws {
     let text = try Secret.signingKey(in: Array(release.text("signing-key").utf8))
