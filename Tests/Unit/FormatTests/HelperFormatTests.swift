@@ -16,7 +16,7 @@ struct HelperFormatTests {
     try release.lines(name).compactMap { try JSON.decode(JobMessage<Content>.self, from: $0.utf8).content }
   }
 
-  @Test("Each job and each result is written as it was read, also beside unknown keys", arguments: [Release.v0_13_0])
+  @Test("Each job and each result is written as it was read, also beside unknown keys", arguments: [Release.v0_14_0])
   func messages(release: Release) throws {
     func check<Content: Codable & Sendable>(_ type: Content.Type, in name: String) throws {
       for text in try release.lines(name) {
@@ -45,13 +45,13 @@ struct HelperFormatTests {
     }
   }
 
-  @Test("The values of the jobs of 0.13.0, with an address that is withheld")
+  @Test("The values of the jobs of 0.14.0, with an address that is withheld")
   func jobsWithWithheldAddress() throws {
-    let jobs: [Job] = try contents(of: "jobs.jsonl", in: .v0_13_0)
+    let jobs: [Job] = try contents(of: "jobs.jsonl", in: .v0_14_0)
     let summaries = jobs.map(summary(of:))
     #expect(
       summaries == [
-        "alert 5bfa3902f4ea20f6 n1 and n2", "alert 5bfa3902f4ea20f6 -", "outage survey c0d939c451385d0f",
+        "alert c20eb87fddc67c40 n1 and n2", "alert c20eb87fddc67c40 -", "outage survey c0d939c451385d0f",
         "active to backup, 211, 3 s", "initialize to backup, 250, 3 s", "initialize to backup, 250, 3 s",
         "keep file 45d69aeccfdb9393", "mesh",
         #"port survey c0d939c451385d0f ["n2", "n3"]"#, "recheck 5", "tracker 41e08a961bcf7ed0 - [80, 443] quiet",
@@ -61,24 +61,25 @@ struct HelperFormatTests {
     #expect(target.withheldAddresses?.map(\.description) == ["10.0.10.42"])
   }
 
-  @Test("The values of the results of 0.13.0, with the times at which probes began")
+  @Test("The values of the results of 0.14.0, with the times at which probes began, and a redirect")
   func resultsWithBegin() throws {
-    let results: [Job.Result] = try contents(of: "results.jsonl", in: .v0_13_0)
+    let results: [Job.Result] = try contents(of: "results.jsonl", in: .v0_14_0)
     #expect(results[5].retryAfter == .seconds(120))
     var takeover = HookProgress.running
     takeover.isTakeoverScriptRunning = true
-    let warning = HookProgress(warning: "notify /bin/false: exit status 1 as user nobody")
+    let warning = HookProgress(warning: "notify /bin/false: exit status 1 as user vipd-checks")
     #expect(results[6...8].compactMap(\.hookProgress) == [.done, takeover, warning])
+    #expect(results[9].hookProgress?.failure == "POST “127.0.0.1:8081”: HTTP status 500: “broken”")
 
     guard case .attempt(_, let outageSurvey, let failedAddresses, let attemptBegin) = results[1] else {
       throw CancellationError()
     }
-    #expect(outageSurvey?.openNodes == ["n1", "n2"])
+    #expect(outageSurvey?.openNodes == ["n2", "n3"])
     #expect(failedAddresses?.map(\.description) == ["10.0.10.39", "10.0.10.40"])
-    #expect(attemptBegin?.sinceBoot.components.seconds == 528)
+    #expect(attemptBegin?.sinceBoot.components.seconds == 1586)
 
-    guard case .portSurvey(let survey, let surveyBegin) = results[10] else { throw CancellationError() }
-    #expect(surveyBegin?.sinceBoot.components.seconds == 585)
+    guard case .portSurvey(let survey, let surveyBegin) = results[12] else { throw CancellationError() }
+    #expect(surveyBegin?.sinceBoot.components.seconds == 1732)
     #expect(survey.openNodes == ["n2"] && survey.closedNodes == ["n3"])
     #expect(survey.liveClosedNodes == ["n3"])
 
@@ -90,6 +91,7 @@ struct HelperFormatTests {
     #expect(trackers["site"]?.needsNoPrivileges == false)
     #expect(trackers["page"]?.rejection == .clientError)
     #expect(trackers["page"]?.httpStatus == 404)
+    #expect(trackers["front"]?.redirect == "https://www.example.com/front")
   }
 
   @Test("An alert's Retry-After reaches vipd, within its limits", arguments: [(120, 120), (-1, 0), (999_999, 3600)])

@@ -28,29 +28,29 @@ struct NetworkFormatTests {
     try contents(of: "\(name).hex", .hellos, in: release).map { try #require(PeerMessage(decoding: $0)) }
   }
 
-  /// The status that these hellos of 0.13.0 carry. This version must write it with the same bytes.
+  /// The status that these hellos of 0.14.0 carry. This version must write it with the same bytes.
   private func reportMessage(_ name: String) throws -> ReportMessage {
     var status = MemberStatus()
-    let isComplete = status.add(try messages(name, in: .v0_13_0).flatMap(\.statusParts))
+    let isComplete = status.add(try messages(name, in: .v0_14_0).flatMap(\.statusParts))
     #expect(isComplete && StatusPart.all(of: status.encoded).first?.digest == status.digest)
     let message = try #require(ReportMessage(decoding: status.encoded))
     #expect(message.encoded == status.encoded)
     return message
   }
 
-  // MARK: 0.13.0
+  // MARK: 0.14.0
 
   @Test("A hello that states a demotion and a pin")
   func helloWithStandings() throws {
-    let message = try messages(in: .v0_13_0)[0]
-    #expect(message.stamp == PeerMessage.Stamp(incarnation: 13_334_588_689_942_597_668, microseconds: 599_724_669))
-    #expect(message.echo?.delay == .microseconds(13_289))
+    let message = try messages(in: .v0_14_0)[0]
+    #expect(message.stamp == PeerMessage.Stamp(incarnation: 11_289_797_680_372_280_592, microseconds: 1_759_185_100))
+    #expect(message.echo?.delay == .microseconds(64_988))
     let hello = message.hello
-    #expect(hello.transports == [.udp, .ethernet] && hello.clock == 1_799_462_060 && hello.signingKey == 1)
+    #expect(hello.transports == [.udp, .ethernet] && hello.clock == 1_799_520_408 && hello.signingKey == 1)
     #expect(hello.routers.map(\.vrid.rawValue) == [39, 41] && hello.routers.map(\.isHolder) == [false, true])
     #expect(hello.routers.map(\.fitness.priority) == [232, 254])
     #expect(hello.routers.map(\.fitness.standing) == [.onlyDemoted, .pinned])
-    #expect(hello.routers.map(\.roleAge) == [.milliseconds(17_296), .milliseconds(130)])
+    #expect(hello.routers.map(\.roleAge) == [.milliseconds(16_478), .milliseconds(109)])
     #expect(hello.routers[0].rawPenalty == 21 && hello.routers[0].toleratedFailures?.trackersDigest == 1_629_584_044)
     #expect(hello.routers[1].succession.next == AddressDigest(ip("10.0.10.32")))
   }
@@ -59,15 +59,15 @@ struct NetworkFormatTests {
   func reportWithStandbyChanges() throws {
     let message = try reportMessage("hellos")
     let report = message.report
-    #expect(report.version == "0.13.0" && report.digest == "45d69aeccfdb9393" && !report.isDrained)
+    #expect(report.version == "0.14.0" && report.digest == "45d69aeccfdb9393" && !report.isDrained)
     #expect(report.health.problems.map(\.kind) == [.demoted, .failedScript, .failedAlert])
     #expect(report.roles.map(\.state) == [.backup, .active] && report.roles.map(\.isPinned) == [false, true])
     #expect(report.roles.map(\.isDemoted) == [true, false] && report.roles.map(\.isClosed) == [false, false])
     #expect(report.roles[0].reachability?.portSurvey?.liveClosedNodes == ["n3"])
-    #expect(message.moves.count == 8 && message.standbyChanges.count == 3)
+    #expect(message.moves.count == 12 && message.standbyChanges.count == 4)
     #expect(message.standbyChanges.last?.kind == .standby(isReady: false, holder: "n2", virtualRouters: ["main"]))
-    let outage = try #require(message.moves.last { $0.outage != nil })
-    #expect(outage.kind == .outage(.seconds(6), observers: ["n3"]))
+    let outage = try #require(message.moves.first { $0.outage != nil })
+    #expect(outage.kind == .outage(.seconds(5), observers: ["n3"]))
     #expect(outage.addresses == [ip("10.0.10.39"), ip("10.0.10.40")])
   }
 
@@ -76,7 +76,7 @@ struct NetworkFormatTests {
     let report = try reportMessage("hellos-closed").report
     #expect(report.health.problems.first?.kind == .closedPort)
     #expect(report.roles.map(\.isDemoted) == [true, false] && report.roles.map(\.isClosed) == [true, false])
-    let routers = try messages("hellos-closed", in: .v0_13_0)[0].hello.routers
+    let routers = try messages("hellos-closed", in: .v0_14_0)[0].hello.routers
     #expect(routers.map(\.fitness.standing) == [.onlyDemoted, .ordinary])
   }
 
@@ -86,11 +86,13 @@ struct NetworkFormatTests {
     #expect(roles.map(\.muteStandbys) == [["n3"], []])
   }
 
-  @Test("A status with a request for a recheck, the response to another node's request, and the latest alert")
+  @Test("A status with a request for a recheck, the responses to requests, and the latest alert")
   func recheck() throws {
     let message = try reportMessage("hellos-recheck")
-    #expect(message.recheck.request == .milliseconds(18_415))
-    #expect(message.recheck.responses == ["n2": .milliseconds(17_276)])
+    #expect(message.recheck.request == .milliseconds(20_083))
+    let responses: [String: Duration] = ["n1": .milliseconds(20_083), "n2": .milliseconds(18_190)]
+    #expect(message.recheck.responses == responses)
+    #expect(message.recheck.probeResponses == responses)
     #expect(message.lastAlert == LastAlert(digest: 17_812_343_560_193_476_406, deliveries: 2))
   }
 
@@ -100,6 +102,40 @@ struct NetworkFormatTests {
   func routeGap(name: String, gap: RouteGap) throws {
     let roles = try reportMessage(name).report.roles
     #expect(roles.map(\.routeGaps) == [[.ipv4: gap], [.ipv4: gap]])
+    let unrouted: Set<IPFamily> = [.ipv4]
+    #expect(roles.map(\.unroutedFamilies) == [unrouted, unrouted])
+  }
+
+  @Test("The status of a node with a check that has failed once, and still counts as passing")
+  func failedRun() throws {
+    let roles = try reportMessage("hellos-failed-run").report.roles
+    #expect(roles.map(\.failedRun) == ["site", nil])
+  }
+
+  @Test("The status of a holder whose only unfinished hook is being retried")
+  func retriedHook() throws {
+    let roles = try reportMessage("hellos-retried-hook").report.roles
+    #expect(roles.map(\.areHooksOnlyRetried) == [true, false])
+  }
+
+  @Test("The status of a standby that loses a fifth of its attempts to connect")
+  func packetLoss() throws {
+    let roles = try reportMessage("hellos-loss").report.roles
+    #expect(roles[0].reachability?.lossPercent == nil)
+    #expect(roles[1].reachability?.lossPercent == 20)
+  }
+
+  @Test("The status of a node whose cluster file on disk is invalid")
+  func restartObstacle() throws {
+    let obstacle = try #require(try reportMessage("hellos-restart-obstacle").report.restartObstacle)
+    #expect(obstacle.hasPrefix("/etc/vipd/vipd.yaml is invalid, so vipd would not start again"))
+  }
+
+  @Test("A status with the latest cluster files that have taken effect")
+  func fileChanges() throws {
+    let changes = try reportMessage("hellos-files").fileChanges
+    #expect(changes.map(\.time) == ["2027-01-09T18:45:38.007Z", "2027-01-09T18:45:48.036Z"])
+    #expect(changes.last?.message == "main changed; removed 10.0.10.42/24; main: addresses changed")
   }
 
   @Test("The status of a node whose demotion has expired without a sign of a repair")
@@ -116,20 +152,20 @@ struct NetworkFormatTests {
 
   @Test("A hello of a node that doubts its Swarm's quorum")
   func quorumDoubt() throws {
-    let routers = try messages("hellos-doubt", in: .v0_13_0)[0].hello.routers
+    let routers = try messages("hellos-doubt", in: .v0_14_0)[0].hello.routers
     #expect(routers.map(\.quorumDoubt) == [42])
   }
 
   @Test("A list of connections that is empty at first")
   func emptyList() throws {
-    let contents = try contents(of: "lists.hex", .connections, in: .v0_13_0)
+    let contents = try contents(of: "lists.hex", .connections, in: .v0_14_0)
     let lists = contents.compactMap(ListMessage.init(decoding:))
     #expect(lists.map(\.encoded) == contents)
-    #expect(lists.map(\.sequence) == [0, 1, 45, 63] && lists.allSatisfy { $0.validity == .seconds(3) })
+    #expect(lists.map(\.sequence) == [0, 1, 52, 69] && lists.allSatisfy { $0.validity == .seconds(3) })
     let role = ListMessage.AddressRole(isHolder: true, nextHop: ip("10.0.10.31"))
     let connection = ClientConnection(from: (ip("10.0.10.7"), 40000), to: (ip("10.0.10.39"), 8081))
     let entries: [[ListMessage.Entry]] = [
-      [.complete], [.serves(ip("10.0.10.39"), role), .serves(ip("10.0.10.40"), role)], [.began(connection)],
+      [.complete], [.serves(ip("10.0.10.40"), role), .serves(ip("10.0.10.39"), role)], [.began(connection)],
       [.ended(connection)],
     ]
     #expect(lists.map(\.entries) == entries)
@@ -137,15 +173,29 @@ struct NetworkFormatTests {
 
   @Test(
     "The response of /v1/status, on a drained node",
-    arguments: [(Release.v0_13_0, 89_511, 3_591_469)])
+    arguments: [(Release.v0_14_0, 86_156, 3_590_343)])
   func status(release: Release, uptime: Int, remaining: Int) throws {
     let text = try release.text("status.json")
     let status = try JSON.decode(NodeStatus.self, from: text.utf8)
     #expect(status.cluster == "lab" && status.node == "n1" && status.uptime == .milliseconds(uptime))
     #expect(status.drain?.remaining == .milliseconds(remaining))
     #expect(status.virtualRouters.map(\.effectivePriority) == [232, 240])
-    #expect(status.freshness.requestedAt == .milliseconds(18_415))
+    #expect(status.freshness.requestedAt == .milliseconds(68_448))
     #expect(status.freshness.recheckedAt.keys.sorted() == ["n1", "n2", "n3"])
+    #expect(status.freshness.probedAt?.keys.sorted() == ["n1", "n2", "n3"])
+    let concerns: [Concern] = [.unfit(fault: "backend fails"), .closedPort(port: "port 8080")]
+    #expect(status.summary.addresses.first?.readiness.concerns["n3"] == concerns)
+    try expect(status, isWrittenAs: text)
+  }
+
+  @Test("The response of /v1/status, with a loss of packets and a failed run")
+  func statusWithLoss() throws {
+    let text = try Release.v0_14_0.text("status-loss.json")
+    let status = try JSON.decode(NodeStatus.self, from: text.utf8)
+    let concerns: [Concern] = [.unfit(fault: "backend fails"), .failedRun(check: "manager")]
+    #expect(status.summary.addresses.first?.readiness.concerns["n3"] == concerns)
+    let loss = try #require(status.summary.addresses.last?.outsideView?.loss)
+    #expect(loss.percent == 20 && loss.observers == ["n1"])
     try expect(status, isWrittenAs: text)
   }
 }
