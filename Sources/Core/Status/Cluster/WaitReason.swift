@@ -104,11 +104,11 @@ extension NodeStatus {
   }
 
   /// What `vipctl resume` waits for: whether a survey of this node's port may be older than `begin`, or is about to
-  /// change its demotion. In an outage, this node may be the rescue, and nothing is worth waiting for.
+  /// change its demotion. An address in an outage is not worth waiting for, because this node may be its rescue.
   public func awaitsPortSurvey(since begin: Duration) -> Bool {
-    let mayRescue: Bool = summary.addresses.contains { $0.isOutage && role(of: node, in: $0)?.checks != .failing }
-    guard !mayRescue else { return false }
-    return summary.addresses.contains { address in
+    summary.addresses.contains { address in
+      let mayRescue: Bool = address.isOutage && role(of: node, in: address)?.checks != .failing
+      guard !mayRescue else { return false }
       let surveys: [(node: String, survey: PortSurvey)] = nodes.filter { !isInMaintenance($0) }.compactMap { member in
         role(of: member.node, in: address)?.reachability?.portSurvey.map { (member.node, $0) }
       }

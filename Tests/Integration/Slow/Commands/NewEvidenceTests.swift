@@ -103,4 +103,23 @@ struct NewEvidenceTests {
       #expect(try cluster.vipctl("resume", on: "n1").output.contains("it stays demoted"))
     }
   }
+
+  @Test("An outage of one address does not spare another one the port test of `resume`")
+  func resumeBesideOutage() async throws {
+    var file = ClusterFile(trackers: ["app": "tcp: '127.0.0.1:80'"], more: ["verify: {tcp: 80, failover: true}"])
+    file.routers.append(.init(name: "db", vrid: 13, addresses: ["10.0.10.40/24"], more: ["verify: {tcp: 80}"]))
+    try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in
+      func waitFor(_ states: [AddressSummary.State]) async throws {
+        try await cluster.wait(until: "n1 sees \(states)") { try cluster.status("n1").summary.addresses.map(\.state) == states }
+      }
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
+      try cluster.command("drain", on: "n1")
+      try await waitFor([.reachable, .reachable])
+      try cluster["n2"].filterInput("ip daddr 10.0.10.40 tcp dport 80 drop")
+      try await waitFor([.reachable, .unreachable])
+      try cluster["n1"].filterInput("tcp dport 80 drop")
+      let resume = try cluster.vipctl("resume", on: "n1")
+      #expect(resume.output.contains("ingress: it stays demoted"), "\(resume)")
+    }
+  }
 }
