@@ -36,6 +36,18 @@ struct RechecksTests {
     #expect(zip(runs, runs.dropFirst()).allSatisfy { $1[0] - $0[0] >= 800 / count })
   }
 
+  @Test("A node whose only check is down responds at once, and still repeats that check after its offset")
+  func responseBeforeOffset() {
+    var rechecks = Rechecks()
+    let runs = [1000, 1100, 1900].map { now in
+      let evidence = at(now == 1000 ? 900 : now)
+      let runs = update(&rechecks, ["a": .seconds(7)], evidence: evidence, offset: .milliseconds(900), at: at(now))
+      #expect((rechecks.updateInterval(at: at(now)) == nil) == runs)
+      return runs
+    }
+    #expect(runs == [false, false, true] && rechecks.message.responses == ["a": .seconds(7)])
+  }
+
   @Test("A node responds only once all of its evidence has begun after the request has arrived")
   func response() {
     var rechecks = Rechecks()

@@ -61,12 +61,8 @@ public struct Rechecks: Sendable {
   {
     all.update(requests: requests, evidenceBegin: evidence.begin, at: now)
     probes.update(requests: requests, evidenceBegin: evidence.probesBegin, at: now)
-    guard let lastSeenAt = all.lastSeenAt else {
-      checksDue = nil
-      return []
-    }
     var directives: [ClusterMonitor.Directive] = []
-    if lastRun.map({ lastSeenAt > $0 && now - $0 >= Self.minInterval }) ?? true {
+    if isRunDue(at: now) {
       lastRun = now
       checksDue = checksDue ?? now + offset
       directives.append(.repeatProbes)
@@ -75,9 +71,18 @@ public struct Rechecks: Sendable {
     return directives
   }
 
-  /// How soon the next update is due; nil if no request is open.
+  private func isRunDue(at now: Instant) -> Bool {
+    guard let lastSeenAt = all.lastSeenAt else { return false }
+    guard let lastRun else { return true }
+    return lastSeenAt > lastRun && now - lastRun >= Self.minInterval
+  }
+
+  /// How soon the next update is due; nil if no request is open, and no run is due.
+  ///
+  /// A check that is down is no evidence, so a node may respond before it has repeated that check.
   func updateInterval(at now: Instant) -> Duration? {
-    all.lastSeenAt.map { now - $0 < Self.usualDuration ? ClusterMonitor.minInterval : Self.minInterval }
+    guard checksDue == nil else { return ClusterMonitor.minInterval }
+    return all.lastSeenAt.map { now - $0 < Self.usualDuration ? ClusterMonitor.minInterval : Self.minInterval }
   }
 }
 
