@@ -227,6 +227,14 @@ struct WaitReasonTests {
     #expect(facts.reasons == row.expected)
   }
 
+  @Test("`apply` does not take a failed run for evidence that its file works", arguments: [true, false])
+  func ownEvidence(isFalling: Bool) {
+    var facts = Facts()
+    facts.trackers = [TrackerStatus(name: "db", kind: "script", up: true, weight: nil, since: .zero, detail: "")]
+    facts.trackers[0].isFalling = isFalling
+    #expect(facts.status.hasOwnEvidence(since: facts.local.uptime - facts.waited) == !isFalling)
+  }
+
   @Test("`resume` waits for a new survey, unless clients get no service", arguments: [true, false])
   func resume(isServed: Bool) {
     var facts = Facts()

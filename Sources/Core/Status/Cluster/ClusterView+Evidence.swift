@@ -24,7 +24,7 @@ extension ClusterView {
       for node in cluster.nodeNames {
         let known: [Concern] = all[election.vrid]?[node] ?? []
         var new: [Concern] = [portConcern(of: node, in: election, probed: probed)].compactMap(\.self)
-        // A failed run is news enough. Its node does not respond until the check passes.
+        // A failed run is news enough.
         let hasFailed: Bool = cluster.member(node, in: election.name)?.role.failedRun != nil
         if !checked.contains(node), !hasFailed { new.append(.oldEvidence) }
         all[election.vrid]?.concerns[node] = known + new.filter { !known.contains($0) }

@@ -92,9 +92,9 @@ extension NodeStatus {
     return uptime - age - freshness.maxRegularAge >= begin
   }
 
-  /// Whether this node's own good results have all begun after a recheck at this uptime, or later.
+  /// Whether this node's checks that are up have all passed after a recheck at this uptime, or later.
   public func hasOwnEvidence(since begin: Duration) -> Bool {
-    freshness.hasRechecked(node, since: begin)
+    freshness.hasRechecked(node, since: begin) && !trackers.contains(where: \.isFalling)
   }
 
   /// Whether vipd has asked the nodes for a recheck at this uptime, or later.

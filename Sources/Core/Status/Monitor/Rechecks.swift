@@ -3,10 +3,10 @@ import NetworkTypes
 /// Gives a command evidence that is newer than the command.
 ///
 /// A node puts a request into its report. Each node that sees a new one, including its own, repeats its health checks
-/// and probes, and reads its files again. It responds once all of its good results have begun after that. The response
-/// travels in the same report as the results, so no clocks are compared.
+/// and probes, and reads its files again. It responds once all of its results have begun after that, apart from those of
+/// checks that are down. The response travels in the same report as the results, so no clocks are compared.
 ///
-/// The probes and the files get a response of their own, so that a node with a failing check can still vouch for others.
+/// The probes and the files get a response of their own, so that a node with a slow check can still vouch for others.
 public struct Rechecks: Sendable {
   /// However many requests arrive, a node repeats its checks no more often.
   static let minInterval: Duration = .seconds(1)
@@ -26,7 +26,7 @@ public struct Rechecks: Sendable {
     var probeResponses: [String: Duration] = [:]
   }
 
-  /// When the oldest of a node's good results began. Nil while one is missing, or its last run has failed.
+  /// When the oldest of a node's results began, apart from those of checks that are down. Nil while one is missing.
   struct Evidence: Sendable {
     var checksBegin: Instant?
     /// Of `verify`, the port surveys, the lookup of the routes, and the examination of the files.

@@ -25,7 +25,7 @@ extension StatusSnapshot {
     func oldest(_ begins: [Instant?]) -> Instant? {
       begins.contains(nil) ? nil : begins.compactMap(\.self).min() ?? now
     }
-    let ofTrackers: [Instant?] = trackers.filter { $0.up || $0.pending }.map { $0.isFalling ? nil : $0.lastBegin }
+    let ofTrackers: [Instant?] = trackers.filter { $0.up || $0.pending }.map(\.lastBegin)
     // A reload reads the files itself, and may be the command that waits for this evidence.
     let ofFiles: Instant = isReloading ? now : now - (uptime - filesExaminedAt)
     let ofProbes: [Instant?] =

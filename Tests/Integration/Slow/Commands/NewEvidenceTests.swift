@@ -122,4 +122,18 @@ struct NewEvidenceTests {
       #expect(resume.output.contains("ingress: it stays demoted"), "\(resume)")
     }
   }
+
+  @Test("A check that only another virtual router tracks blocks nothing")
+  func checkOfOtherRouter() async throws {
+    var file = Self.rare
+    file.routers[0].track = []
+    file.routers.append(.init(name: "db", vrid: 13, addresses: ["10.0.10.40/24"], track: ["app"]))
+    try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
+      try cluster["n2"].perform("touch /run/broken")
+      try await cluster.expectMove { try cluster.command("move", "n2", "ingress", on: "n1") }
+      let other = try cluster["n1"].ask("/v1/move?to=n2&only=db", method: "POST")
+      #expect(other.status == 422 && other.text.contains("db: n2 is not ready"), "\(other)")
+    }
+  }
 }
