@@ -38,6 +38,7 @@ struct AddressSlipTests {
       ("10.0.11.12/24", true), ("172.17.0.9/16", true), ("198.51.100.9/24", true), ("10.0.10.40/24", false),
       ("10.0.10.200/28", false), ("203.0.113.9/28", false), ("10.0.11.12/32", false), ("'fd11::12/64'", false),
       ("{address: 10.0.11.12/24, interface: eth0}", false), ("10.0.12.12/24", false),
+      ("10.0.12.12/24, 10.0.12.13/24", false), ("10.0.12.12/24, 10.0.13.13/23", true), ("10.0.14.13/24", true),
     ])
   func farAddress(new: String, isRefused: Bool) throws {
     let own = ["eth0": "10.0.10.1/24", "eth1": "203.0.113.1/28", "docker0": "172.17.0.1/16", "lo": "198.51.100.1/24"]
@@ -45,7 +46,7 @@ struct AddressSlipTests {
       let held = HeldAddress(address: try #require(InterfaceAddress(address)), isOurs: false)
       return NetworkInterface(index: 1, name: name, hardwareAddress: nil, isUp: true, addresses: [held])
     }
-    let old = try outcome("10.0.10.39/24, 10.0.12.12/24").get()
+    let old = try outcome("10.0.10.39/24, 10.0.12.12/24, {address: 10.0.14.12/24, interface: eth1}").get()
     let refusals = try outcome("10.0.10.39/24, \(new)").get().addressesOutside(
       interfaces, of: old.nodes[0].name, since: old)
     #expect(refusals.count == (isRefused ? 1 : 0), "\(refusals)")

@@ -42,20 +42,23 @@ extension ClusterConfiguration {
   }
 
   /// A refusal for each new IPv4 address that belongs to none of a host's networks, and does not say where it belongs.
+  /// The networks in which the old file gives the host addresses count too, as with a provider's routed block.
+  ///
   /// An IPv6 host often has only a link-local address in the clients' network.
   public func addressesOutside(_ interfaces: [NetworkInterface], of node: NodeName, since old: ClusterConfiguration?)
     -> [String]
   {
     let known: Set<IPAddress> = old?.virtualAddresses ?? []
     let own: [InterfaceAddress] = interfaces.filter(\.mayReachClients).flatMap(\.configuredAddresses)
-    let routers: [VirtualRouterEntry] = virtualRouters.filter { $0.candidates.contains { $0.node == node } }
-    return routers.flatMap { router -> [String] in
+    let served: [InterfaceAddress] = old?.addressesOnUsualInterface(of: node, among: interfaces) ?? []
+    return entries(of: node).flatMap { router -> [String] in
       let outside: [VirtualAddress] = router.addresses.filter { virtual in
         let address: InterfaceAddress = virtual.address
         guard address.family == .ipv4, address.showsNetwork, virtual.interface == nil, !known.contains(address.ip)
         else {
           return false
         }
+        guard !served.contains(where: { $0.network(contains: address.ip) }) else { return false }
         return !own.contains { address.network(contains: $0.ip) || $0.network(contains: address.ip) }
       }
       return outside.map { virtual in
@@ -63,6 +66,18 @@ extension ClusterConfiguration {
           + "its interface: {address: \(virtual.address), interface: NAME})"
       }
     }
+  }
+
+  /// A node's virtual addresses, without those that name another interface than that of its own address.
+  private func addressesOnUsualInterface(of name: NodeName, among interfaces: [NetworkInterface]) -> [InterfaceAddress]
+  {
+    let own: [IPAddress] = node(named: name)?.addresses ?? []
+    let usual: String? = interfaces.first { $0.addresses.map(\.ip).contains(where: own.contains) }?.name
+    return entries(of: name).flatMap(\.addresses).filter { $0.interface == nil || $0.interface == usual }.map(\.address)
+  }
+
+  private func entries(of node: NodeName) -> [VirtualRouterEntry] {
+    virtualRouters.filter { $0.candidates.contains { $0.node == node } }
   }
 
   private func addresses(missingIn other: ClusterConfiguration) -> Set<InterfaceAddress> {
