@@ -131,7 +131,7 @@ struct TrackerTests {
       // The timeout of 1 s is long for a busy machine, but too short for a check that waits behind one that hangs.
       "near": "tcp: \"127.0.0.1:80\", interval: 1s", "far": "tcp: \"db.example:80\", interval: 100ms",
       "hung1": "file: /run/hung/one, interval: 100ms", "hung2": "file: /run/hung/two, interval: 100ms",
-      "hung3": "file: /run/hung/three, interval: 100ms",
+      "hung3": "script: [/run/hung/three], interval: 100ms",
     ])
     try await Cluster.with(file, daemons: false) { cluster in
       let node = cluster["n1"]
@@ -150,6 +150,9 @@ struct TrackerTests {
       let near = try cluster.tracker("near", on: "n1")
       #expect(near.up && near.streak == near.checks, "\(near)")
       #expect(try cluster.tracker("hung1", on: "n1").detail.contains("file server"))
+      let helper = try node.shell("pgrep --oldest --exact vipd-checks").prefix(while: \.isNumber)
+      let children = try node.run("pgrep", ["--parent", String(helper)])
+      #expect(children.output.isEmpty, "a process that waits for the share would outlive vipd")
     }
   }
 

@@ -57,8 +57,8 @@ struct ScriptExecution: Sendable {
     }
     let (account, refusal) = script.user.map(validate) ?? (nil, nil)
     if let refusal { return .failed(failure(refusal)) }
-    // A hook whose share has returned must not run for a role that is over.
-    if script.leavesChildren { waitForFiles() }
+    // A child that hangs in its start would outlive vipd, and run the script when the share returns.
+    waitForFiles()
     for attempt in 1...Self.maxBusyAttempts where !run.isKilled {
       do throws(Errno) {
         return try spawn(as: account)
