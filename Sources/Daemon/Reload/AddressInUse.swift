@@ -48,7 +48,8 @@ struct AddressInUse {
     if let standby = conflict.standby {
       return Finding(address: address, refusal: refusal(of: address, in: conflict.virtualRouter, onStandby: standby))
     }
-    return Finding(address: address, refusal: conflict.sentence, isOnUnknownHost: true)
+    let refusal: String = "\(conflict.sentence) (correct the address, or remove it from that host)"
+    return Finding(address: address, refusal: refusal, isOnUnknownHost: true)
   }
 
   private static func refusal(of address: IPAddress, in router: String, onStandby node: String) -> String {

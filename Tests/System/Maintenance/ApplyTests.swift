@@ -254,6 +254,7 @@ struct ApplyTests {
       try cluster.testbed.client.perform("ip address add 10.0.10.40/24 dev eth0")
       let refusal = try apply("--yes", in: cluster)
       #expect(refusal.status == .exited(1) && refusal.output.contains("already has 10.0.10.40"), "\(refusal)")
+      #expect(refusal.output.contains(/if that host gives it up before .*--force/), "\(refusal)")
       #expect(!refusal.output.contains("already has 10.0.10.39"), "a peer may run keepalived")
       #expect(try apply("--dry-run", "--force", in: cluster).status.isSuccess)
 

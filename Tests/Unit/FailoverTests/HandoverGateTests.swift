@@ -255,6 +255,14 @@ struct HandoverGateTests {
     #expect(try alone.verdict(on: Self.removal).message.contains("no other node can take over"))
   }
 
+  @Test("A file that keeps none of the present nodes names --force, since no wait can help", arguments: [true, false])
+  func removalForNewNode(isRollout: Bool) throws {
+    let alone = Self.pair.after(Self.forcedDrain, on: 1)
+    let message = try alone.verdict(on: .removal([vrid(12): ["n9"]], isRollout: isRollout)).message
+    #expect(message.contains(/n9 cannot take over .*; if clients can do without .*--force/), "\(message)")
+    #expect(try !alone.verdict(on: .removal([vrid(12): ["n2", "n9"]], isRollout: isRollout)).message.contains("force"))
+  }
+
   @Test("Only `apply` refuses a successor that speaks plain VRRP", arguments: [true, false])
   func removalBesidePlainPeer(isRollout: Bool) throws {
     var harness = Self.pair

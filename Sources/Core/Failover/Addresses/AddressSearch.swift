@@ -17,11 +17,8 @@ public struct AddressSearch: Sendable {
     /// The host's name if it is a standby.
     public var standby: String?
 
-    /// The finding and its remedy, if the host is unknown.
-    public var sentence: String {
-      "\(virtualRouter): another host (\(host) on \(interface)) already has \(address.ip) "
-        + "(correct the address, or remove it from that host)"
-    }
+    /// The finding, if the host is unknown.
+    public var sentence: String { "\(virtualRouter): another host (\(host) on \(interface)) already has \(address.ip)" }
   }
 
   /// 192.0.0.8, which no host may have. RFC 7600

@@ -120,7 +120,9 @@ public struct HandoverGate {
       for: .absent, except: passedOver.union([.plainVRRP]), at: now)
     guard case .member(let address) = member else {
       if router.election.conditions.hasPlainPeer { return [] }
-      return [reasonOfUnfitPeers(Self.noSuccessor, in: router, forceAdvice: nil)]
+      let areAllNew: Bool = !peers(in: router).contains { staying.contains($0.node) }
+      guard areAllNew else { return [reasonOfUnfitPeers(Self.noSuccessor, in: router, forceAdvice: nil)] }
+      return [reasonOfNewNodes(staying.sorted(), in: router)]
     }
     let name: String = router.name(of: address)
     // A successor that has the file already no longer reports to this node, and takes the addresses anyway.
@@ -130,6 +132,15 @@ public struct HandoverGate {
     let findings: [Reason] = reasons.filter { !$0.isMissingEvidence }
     if first == .plainVRRP || isNoWorseThanHolder(name, in: router) { return findings }
     return [reasonOfUnfitPeers(Self.unhealthySuccessor, in: router, forceAdvice: nil)] + findings
+  }
+
+  /// Waiting does not help, because a node joins a virtual router only with the new file.
+  private func reasonOfNewNodes(_ names: [String], in router: RouterController) -> Reason {
+    let cause: String = "\(names.inWords) cannot take over before the file is there too"
+    let remedy: String = "first apply a file that also keeps \(router.nodeName) in this virtual router"
+    return Reason(
+      "\(router.configuration.name): \(cause) (\(remedy))", .certain,
+      forceAdvice: "if clients can do without the address until then, add `--force`")
   }
 
   /// A fault on all nodes must not block a file, which may be its repair.

@@ -116,7 +116,9 @@ final class ApplyAgent {
         ClusterFile.parse(bytes: $0, fileName: "").configuration
       }
       // As in a reload, a host that cannot ask the network refuses nothing.
-      trial.addressRefusals = ((try? start.addressesInUse()) ?? []) + start.addressesOutside(since: old)
+      let inUse: [String] = (try? start.addressesInUse()) ?? []
+      let remedy: String = "correct the address; if that host gives it up before you start vipd, add `--force`"
+      trial.addressRefusals = inUse.map { "\($0) (\(remedy))" } + start.addressesOutside(since: old)
     }
     guard before.daemon != nil else { return trial }
     try files.stage(change.file)
