@@ -58,6 +58,12 @@ struct GateCheckerTests {
     #expect(checker.refusals.count == 1)
   }
 
+  @Test("The gate admits a node whose check has failed on the holder too", arguments: ["", "quorum site\n"])
+  func sharedFailure(kind: String) throws {
+    let failures = "at 6s: fail site on a runs 1000\nat 6s: fail site on b runs 1000"
+    #expect(try checker(after: kind + failures, "drain a").refusals == [])
+  }
+
   @Test("After a single failed run, the gate waits for the next one, and admits the command")
   func singleFailedRun() throws {
     let checker: GateChecker = try checker(after: "at 6s: fail site on b runs 1", "drain a")

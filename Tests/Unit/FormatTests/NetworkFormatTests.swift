@@ -109,7 +109,7 @@ struct NetworkFormatTests {
   @Test("The status of a node with a check that has failed once, and still counts as passing")
   func failedRun() throws {
     let roles = try reportMessage("hellos-failed-run").report.roles
-    #expect(roles.map(\.failedRun) == ["site", nil])
+    #expect(roles.map(\.unlistedFailedRun) == ["site", nil])
   }
 
   @Test("The status of a holder whose only unfinished hook is being retried")
@@ -182,7 +182,7 @@ struct NetworkFormatTests {
     #expect(status.virtualRouters.map(\.effectivePriority) == [232, 240])
     #expect(status.freshness.requestedAt == .milliseconds(68_448))
     #expect(status.freshness.recheckedAt.keys.sorted() == ["n1", "n2", "n3"])
-    #expect(status.freshness.probedAt?.keys.sorted() == ["n1", "n2", "n3"])
+    #expect(status.freshness.probedAt.keys.sorted() == ["n1", "n2", "n3"])
     let concerns: [Concern] = [.unfit(fault: "backend fails"), .closedPort(port: "port 8080")]
     #expect(status.summary.addresses.first?.readiness.concerns["n3"] == concerns)
     try expect(status, isWrittenAs: text)

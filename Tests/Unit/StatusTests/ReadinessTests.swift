@@ -41,6 +41,13 @@ struct ReadinessTests {
       for node in reports.keys { reports[node]?.report.roles[0].reachability = result(of: node) }
     }
 
+    /// The new runs of these checks have failed on swarm2, and on the holder.
+    mutating func fail(_ checks: [String], onHolder: [String]) {
+      checked = ["swarm1", "swarm2"]
+      reports["swarm2"]?.report.roles[0].failedRuns = checks
+      local.report.roles[0].failedRuns = onHolder
+    }
+
     mutating func loseVLAN(on nodes: [String]) {
       for node in nodes {
         var loss = Problem(.silentNetwork, virtualRouter: "ingress", subject: node, "lost")
@@ -72,8 +79,26 @@ struct ReadinessTests {
       $0.probed = ["swarm2"]
     },
     Row("its last run has failed", [.failedRun(check: "app")]) {
+      $0.fail(["app"], onHolder: [])
       $0.checked = []
-      $0.reports["swarm2"]?.report.roles[0].failedRun = "app"
+    },
+    Row("so has the holder's new run", []) { $0.fail(["app"], onHolder: ["app"]) },
+    Row("the holder's failed run is old", [.oldEvidence]) {
+      $0.fail(["app"], onHolder: ["app"])
+      $0.checked = ["swarm2"]
+    },
+    Row("only the holder's failed run is new", [.oldEvidence]) {
+      $0.fail(["app"], onHolder: ["app"])
+      $0.checked = ["swarm1"]
+    },
+    Row("a shared failure hides no other", [.failedRun(check: "web")]) { $0.fail(["app", "web"], onHolder: ["app"]) },
+    Row("it does not list all of its failed runs", [.failedRun(check: "app")]) {
+      $0.fail([], onHolder: ["app"])
+      $0.reports["swarm2"]?.report.roles[0].unlistedFailedRun = "app"
+    },
+    Row("the holder does not list them", [.failedRun(check: "app")]) {
+      $0.fail(["app"], onHolder: [])
+      $0.local.report.roles[0].unlistedFailedRun = "app"
     },
     Row("its port was open before the command", [unsurveyed]) { $0.survey(probed: []) },
     Row("a holder with a failing check finds it open", []) { $0.survey(probed: ["swarm1"]) },
@@ -136,7 +161,7 @@ struct ReadinessTests {
   @Test("The facts that are not in the JSON reach the other nodes")
   func wire() {
     var sent = report(priority: 150).report
-    sent.roles[0].failedRun = "app"
+    sent.roles[0].failedRuns = ["app", "web"]
     sent.roles[0].unroutedFamilies = [.ipv6]
     sent.roles[0].areHooksOnlyRetried = true
     sent.roles[0].reachability = Reachability(result: .unreliable, lossPercent: 30)

@@ -173,7 +173,11 @@ struct WaitReasonTests {
     },
     Row("the file was examined before the command", [.unexaminedFiles]) { $0.filesAge = .seconds(2) },
     Row("`fall` tolerates the last run", [ofOwnNode(.failedRun(check: "db"))]) {
-      $0.local.report.roles[0].failedRun = "db"
+      $0.local.report.roles[0].failedRuns = ["db"]
+    },
+    Row("it has failed on the successor too", [ofOwnNode(.failedRun(check: "db"))]) {
+      $0.local.report.roles[0].failedRuns = ["db"]
+      $0.reports["swarm2"]?.report.roles[0].failedRuns = ["db"]
     },
     Row("this third node's port is closed", [ofOwnNode(.closedPort(port: "the port"))]) {
       $0.follow("swarm2", successor: "swarm3")

@@ -7,7 +7,7 @@ import NetworkTypes
 public enum Concern: Sendable, Hashable, Codable {
   /// The node fails a check, or is drained or demoted.
   case unfit(fault: String)
-  /// The last run of a check has failed, and `fall` still tolerates that.
+  /// The last run of a check has failed, and `fall` still tolerates that. On a standby, the holder's run has not failed.
   case failedRun(check: String)
   /// The node lacks a default route that it has had, and its counterpart in the move has not lost its own.
   case lostRoute(gap: RouteGap)
@@ -133,6 +133,10 @@ public enum Concern: Sendable, Hashable, Codable {
 
   public var isUnfit: Bool {
     if case .unfit = self { true } else { false }
+  }
+
+  public var isFailedRun: Bool {
+    if case .failedRun = self { true } else { false }
   }
 
   /// The port, if this concern is that it is closed.

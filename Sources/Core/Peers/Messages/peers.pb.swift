@@ -1032,7 +1032,7 @@ public nonisolated struct WireStatus: @unchecked Sendable {
       set {_uniqueStorage()._newAddresses = newValue}
     }
 
-    /// A health check whose last run has failed, although it still counts as passing.
+    /// The first of `failed_runs`. A node that sends it without that list may have others.
     public var failedRun: String {
       get {_storage._failedRun}
       set {_uniqueStorage()._failedRun = newValue}
@@ -1053,6 +1053,12 @@ public nonisolated struct WireStatus: @unchecked Sendable {
     public var lacksIpv6Route: Bool {
       get {_storage._lacksIpv6Route}
       set {_uniqueStorage()._lacksIpv6Route = newValue}
+    }
+
+    /// The health checks whose last run has failed, although they still count as passing.
+    public var failedRuns: [String] {
+      get {_storage._failedRuns}
+      set {_uniqueStorage()._failedRuns = newValue}
     }
 
     public var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -2359,7 +2365,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0\u{3}is_repair_unproven\0\u{3}ipv4_route_gap\0\u{3}ipv6_route_gap\0\u{3}new_addresses\0\u{3}failed_run\0\u{3}hooks_are_only_retried\0\u{3}lacks_ipv4_route\0\u{3}lacks_ipv6_route\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0\u{3}is_repair_unproven\0\u{3}ipv4_route_gap\0\u{3}ipv6_route_gap\0\u{3}new_addresses\0\u{3}failed_run\0\u{3}hooks_are_only_retried\0\u{3}lacks_ipv4_route\0\u{3}lacks_ipv6_route\0\u{3}failed_runs\0")
 
   fileprivate class _StorageClass {
     var _virtualRouter: String = String()
@@ -2385,6 +2391,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _hooksAreOnlyRetried: Bool = false
     var _lacksIpv4Route: Bool = false
     var _lacksIpv6Route: Bool = false
+    var _failedRuns: [String] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2418,6 +2425,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _hooksAreOnlyRetried = source._hooksAreOnlyRetried
       _lacksIpv4Route = source._lacksIpv4Route
       _lacksIpv6Route = source._lacksIpv6Route
+      _failedRuns = source._failedRuns
     }
   }
 
@@ -2459,6 +2467,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 21: try { try decoder.decodeSingularBoolField(value: &_storage._hooksAreOnlyRetried) }()
         case 22: try { try decoder.decodeSingularBoolField(value: &_storage._lacksIpv4Route) }()
         case 23: try { try decoder.decodeSingularBoolField(value: &_storage._lacksIpv6Route) }()
+        case 24: try { try decoder.decodeRepeatedStringField(value: &_storage._failedRuns) }()
         default: break
         }
       }
@@ -2540,6 +2549,9 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if _storage._lacksIpv6Route != false {
         try visitor.visitSingularBoolField(value: _storage._lacksIpv6Route, fieldNumber: 23)
       }
+      if !_storage._failedRuns.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._failedRuns, fieldNumber: 24)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2572,6 +2584,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._hooksAreOnlyRetried != rhs_storage._hooksAreOnlyRetried {return false}
         if _storage._lacksIpv4Route != rhs_storage._lacksIpv4Route {return false}
         if _storage._lacksIpv6Route != rhs_storage._lacksIpv6Route {return false}
+        if _storage._failedRuns != rhs_storage._failedRuns {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -3128,4 +3141,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 4a76cd1dee7ae63f793b3a4e0c60f31af6ae7eeaac6bef5b93201c0d755b89fe  peers.proto
+// SHA-256: 0478f38a357ff40501882e0101b8d31a85011d2d7d3e8cb751e6949c1e7e1783  peers.proto

@@ -24,9 +24,10 @@ extension ClusterView {
       for node in cluster.nodeNames {
         let known: [Concern] = all[election.vrid]?[node] ?? []
         var new: [Concern] = [portConcern(of: node, in: election, probed: probed)].compactMap(\.self)
-        // A failed run is news enough.
-        let hasFailed: Bool = cluster.member(node, in: election.name)?.role.failedRun != nil
-        if !checked.contains(node), !hasFailed { new.append(.oldEvidence) }
+        // A failed run is news enough. But if that of the holder excuses it, both must be new.
+        let hasExcuse: Bool = cluster.member(node, in: election.name)?.role.failedRuns.isEmpty == false
+        let witnesses: [String] = hasExcuse ? [node] + election.holders : [node]
+        if !known.contains(where: \.isFailedRun), !witnesses.allSatisfy(checked.contains) { new.append(.oldEvidence) }
         all[election.vrid]?.concerns[node] = known + new.filter { !known.contains($0) }
       }
     }

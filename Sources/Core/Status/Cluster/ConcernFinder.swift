@@ -47,10 +47,17 @@ struct ConcernFinder {
     if closedNodes.contains(member.node) || role.isClosed { concerns.append(.closedPort(port: port)) }
     concerns += mismatches(of: member)
     if role.isRepairUnproven { concerns.append(.unprovenRepair) }
-    if let check = role.failedRun { concerns.append(.failedRun(check: check)) }
+    if let check = failedRun(of: member) { concerns.append(.failedRun(check: check)) }
     if member.node == election.successor, election.outlook.isSuccessorOnProbation { concerns.append(.probation) }
     if unsurveyedNodes.contains(member.node) { concerns.append(.unsurveyedPort(port: port)) }
     return concerns
+  }
+
+  /// A check whose last run has failed on a node. It does not count against a standby if the holder's has failed too.
+  private func failedRun(of member: ReportedRole) -> String? {
+    let holderRole: NodeReport.Role? = members.first { $0.node == holder }?.role
+    let shared: [String] = member.node == holder ? [] : holderRole?.failedRuns ?? []
+    return member.role.unlistedFailedRun ?? member.role.failedRuns.first { !shared.contains($0) }
   }
 
   /// The gap in a node's default routes, unless the node at the other end of a move is no better: it has had that gap for as

@@ -25,7 +25,9 @@ extension StatusSnapshot {
     func oldest(_ begins: [Instant?]) -> Instant? {
       begins.contains(nil) ? nil : begins.compactMap(\.self).min() ?? now
     }
-    let ofTrackers: [Instant?] = trackers.filter { $0.up || $0.pending }.map(\.lastBegin)
+    // A failed run may excuse another node's, so it must be new too.
+    let failed: Set<String> = Set(routers.flatMap(failedRuns))
+    let ofTrackers: [Instant?] = trackers.filter { $0.up || $0.pending || failed.contains($0.name) }.map(\.lastBegin)
     // A reload reads the files itself, and may be the command that waits for this evidence.
     let ofFiles: Instant = isReloading ? now : now - (uptime - filesExaminedAt)
     let ofProbes: [Instant?] =

@@ -110,7 +110,7 @@ extension StatusSnapshot {
       isDemoted: participation.demotion != nil,
       isClosed: participation.demotion?.kind == .closedStandby,
       isRepairUnproven: participation.isRepairUnproven,
-      failedRun: failedRun(in: router),
+      failedRuns: failedRuns(in: router),
       muteStandbys: router.muteStandbys(among: node.members, at: now),
       routeGaps: router.routeGaps,
       unroutedFamilies: node.routes.unroutedFamilies(of: router),
@@ -122,12 +122,12 @@ extension StatusSnapshot {
       reachability: router.lacksOwnNetwork ? reachability?.withoutFailure : reachability)
   }
 
-  private func failedRun(in router: RouterController) -> String? {
-    trackers.first { tracker in
+  func failedRuns(in router: RouterController) -> [String] {
+    trackers.filter { tracker in
       // The limit on priorities can hide the weight of a failed check.
       let isHidden: Bool = tracker.isFailing && router.participation.fitness.isHealthy
       return (tracker.isFalling || isHidden) && router.configuration.trackers.contains { $0.tracker == tracker.name }
-    }?.name
+    }.map(\.name)
   }
 
   private func checks(of router: RouterController) -> CheckSummary {

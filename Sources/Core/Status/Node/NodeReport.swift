@@ -53,8 +53,10 @@ public struct NodeReport: Codable, Sendable, Hashable {
     @OmittedIfFalse public var isClosed: Bool = false
     /// Whether a demotion has expired without a sign of a repair.
     @OmittedIfFalse var isRepairUnproven: Bool = false
-    /// A check whose last run has failed, although it still counts as passing. Not in the JSON.
-    var failedRun: String?
+    /// The checks whose last run has failed, although they still count as passing. Not in the JSON.
+    var failedRuns: [String] = []
+    /// Such a check on a node that names only its first one, and so may have others. Not in the JSON.
+    var unlistedFailedRun: String?
     /// On a holder, the standbys of which only Ethernet frames arrive. Not in the JSON.
     var muteStandbys: [String] = []
     /// The default routes that the node has had for these addresses, and lacks now. Not in the JSON.
@@ -106,7 +108,8 @@ public struct NodeReport: Codable, Sendable, Hashable {
       var essentials = role
       essentials.began = nil
       essentials.reachability = nil
-      essentials.failedRun = nil
+      essentials.failedRuns = []
+      essentials.unlistedFailedRun = nil
       return essentials
     }
     return digest == other.digest && roles.map(essentials) == other.roles.map(essentials)

@@ -130,7 +130,8 @@ extension NodeReport.Role {
     if wire.lacksIpv6Route { unroutedFamilies.insert(.ipv6) }
     areHooksOnlyRetried = wire.hooksAreOnlyRetried
     isRepairUnproven = wire.isRepairUnproven
-    failedRun = wire.failedRun.nonEmpty
+    failedRuns = wire.failedRuns
+    unlistedFailedRun = failedRuns.isEmpty ? wire.failedRun.nonEmpty : nil
   }
 
   fileprivate var wire: WireStatus.Role {
@@ -145,7 +146,8 @@ extension NodeReport.Role {
     wire.isDemoted = isDemoted
     wire.isClosed = isClosed
     wire.isRepairUnproven = isRepairUnproven
-    wire.failedRun = failedRun ?? ""
+    wire.failedRun = failedRuns.first ?? unlistedFailedRun ?? ""
+    wire.failedRuns = failedRuns
     wire.muteStandbys = muteStandbys
     let new: Set<IPAddress> = Set(newAddresses)
     wire.newAddresses = addresses.indices.filter { new.contains(addresses[$0]) }.map(UInt32.init)

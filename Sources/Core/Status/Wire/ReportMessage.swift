@@ -117,7 +117,8 @@ extension NodeReport {
     report.health.problems = problemsInOrderOfImportance.prefix(Self.maxProblems).map(\.asReported)
     for (index, role) in roles.enumerated() {
       report.roles[index].fault = role.fault.map(Self.short)
-      report.roles[index].failedRun = role.failedRun.map(Self.short)
+      report.roles[index].failedRuns = role.failedRuns.prefix(Self.maxTrackers).map(Self.short)
+      report.roles[index].unlistedFailedRun = role.unlistedFailedRun.map(Self.short)
       report.roles[index].reachability?.detail = role.reachability?.detail.map(Self.short)
     }
     report.trackers = trackers.prefix(Self.maxTrackers).map { tracker in

@@ -14,11 +14,11 @@ struct NewEvidenceTests {
     trackers: ["app": "script: [/usr/bin/test, '!', -e, /run/broken], interval: 1h, timeout: 10s, fall: 3"],
     more: ["preempt: false"])
 
-  @Test("A successor that has just broken is awaited, and a holder that has just broken still leaves")
+  @Test("A successor that has just broken is awaited")
   func failedRun() async throws {
     try await Cluster.with(Self.rare, on: .lan(nodes: 2)) { cluster in
       try cluster.command("wait", "--timeout", "30s", on: "n1")
-      for node in cluster.testbed.nodes { try node.perform("touch /run/broken") }
+      try cluster["n2"].perform("touch /run/broken")
       let move = try cluster["n1"].ask("/v1/move?to=n2", method: "POST")
       #expect(move.status == 422 && move.text.contains("the last run of app has failed"), "\(move)")
       try await cluster.expectMove {
@@ -27,6 +27,15 @@ struct NewEvidenceTests {
         try cluster["n2"].perform("rm /run/broken")
         #expect(try await drain.wait().isSuccess && !drain.log.contains("and ready"), "\(drain.log)")
       }
+    }
+  }
+
+  @Test("A holder that has just broken leaves, also if the successor shares its fault", arguments: [["n1"], ["n1", "n2"]])
+  func failedRunOfHolder(broken: [String]) async throws {
+    try await Cluster.with(Self.rare, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
+      for node in broken { try cluster[node].perform("touch /run/broken") }
+      try await cluster.expectMove { try cluster.command("drain", on: "n1") }
     }
   }
 
