@@ -63,6 +63,7 @@ actor RunningNode {
   private nonisolated let monitor = SharedMonitor()
   private let monitorDriver: MonitorDriver
   private let drains: DrainStore
+  private let arbiter = DrainArbiter()
   private let reloader: Reloader
   private var watchdog: Watchdog?
   private var clockSteps = ClockSteps()
@@ -382,9 +383,11 @@ extension RunningNode: ControlSource {
     case .reload(let request): return try await reload(request)
     case .drain(let request):
       let handler = DrainHandler(
-        context: context, drains: drains, connections: setup.connections, inquiry: inquiry, disk: reloader.disk)
+        context: context, drains: drains, arbiter: arbiter, connections: setup.connections, inquiry: inquiry,
+        disk: reloader.disk)
       return try await handler.drain(request)
     case .resume(let scope):
+      arbiter.cancelWaitingDrains(for: "vipctl resume")
       let handler = ResumeHandler(context: context, drains: drains, monitor: monitor, readiness: await view().readiness)
       return ControlConfirmation(try await handler.resume(scope))
     case .move(let successor, let words):

@@ -7,6 +7,8 @@ public struct ControlFailure: Codable, Sendable, Hashable, Error, CustomStringCo
   /// What may become true within seconds, so that the same command succeeds: `port 443 is open on web2`. The command has
   /// changed nothing. Nil for other errors.
   public var awaitedCondition: String?
+  /// What a repetition of that drain sends as `first_request`, so that a later command can cancel it.
+  public var firstRequest: Int?
   /// The plan of a reload that was refused, or of a dry run that has found changes; nil for other errors.
   public var plan: ReloadPlan?
 
@@ -18,6 +20,7 @@ public struct ControlFailure: Codable, Sendable, Hashable, Error, CustomStringCo
   enum CodingKeys: String, CodingKey {
     case error, plan
     case awaitedCondition = "awaited_condition"
+    case firstRequest = "first_request"
   }
 
   public var description: String { error }

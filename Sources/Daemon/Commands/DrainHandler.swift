@@ -13,8 +13,11 @@ import TextOutput
 /// `vipctl drain`. A drained node hands its addresses over, and holds them only if no other node
 /// can. With --force, it holds none.
 struct DrainHandler {
+  private static let pollInterval: Duration = .milliseconds(100)
+
   let context: NodeContext
   let drains: DrainStore
+  let arbiter: DrainArbiter
   /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
   let connections: ConnectionWorker?
   let inquiry: HandoverInquiry
@@ -25,6 +28,9 @@ struct DrainHandler {
   /// Returns a message for the admin when other nodes have the addresses. A drain that fails is taken back.
   nonisolated(nonsending) func drain(_ request: DrainRequest) async throws(ControlFailure) -> ControlConfirmation {
     try await requirePossible(request)
+    if request.isForced { arbiter.cancelWaitingDrains(for: "vipctl drain --force") }
+    arbiter.isHandingOver = true
+    defer { arbiter.isHandingOver = false }
     let observer = HandoverObserver(driver: driver)
     let held = driver.node.routers.filter(\.isActive).map(\.configuration)
     let earlierDrain = drains.current
@@ -53,16 +59,23 @@ struct DrainHandler {
   // MARK: Steps of a drain
 
   private nonisolated(nonsending) func requirePossible(_ request: DrainRequest) async throws(ControlFailure) {
+    let begin: Instant = request.firstRequest ?? .now()
     if request.waits, let cause = await obstacleToWaiting() {
       throw refusal("\(cause). If your clients can reconnect, run `vipctl drain` without --wait")
     }
+    while arbiter.isHandingOver { await driver.nextEvent(before: .now() + Self.pollInterval) }
     try context.requireRunning()
     guard !request.isForced else { return }
     disk.request()
     await disk.examine()
-    var verdict: HandoverVerdict = try await inquiry.verdict(on: .drain, awaiting: .evidence)
+    var verdict: HandoverVerdict = try await inquiry.verdict(on: .drain, awaiting: .evidence) { () throws(ControlFailure) in
+      try arbiter.requireNoOverride(since: begin)
+    }
     if let obstacle = context.ledger.restartObstacle { verdict.add(restartObstacle: obstacle) }
-    guard verdict.isAdmitted else { throw ControlFailure(verdict, prefix: refusalPrefix) }
+    guard !verdict.isAdmitted else { return }
+    var failure = ControlFailure(verdict, prefix: refusalPrefix)
+    if failure.awaitedCondition != nil { failure.firstRequest = Int(begin.sinceBoot / .microseconds(1)) }
+    throw failure
   }
 
   /// Waits until this node has handed over the virtual routers in `held`. Returns why that has failed; nil on success.

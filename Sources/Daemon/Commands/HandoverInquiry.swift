@@ -27,16 +27,18 @@ struct HandoverInquiry {
 
   /// The caller must act on the verdict before it suspends again, because the next hello can change it.
   ///
-  /// - Throws: If vipd stops, or the admin interrupts the command.
-  nonisolated(nonsending) func verdict(on command: HandoverGate.Command, awaiting patience: Patience)
-    async throws(ControlFailure) -> HandoverVerdict
-  {
+  /// - Parameter requireWanted: throws if another command has canceled this one.
+  /// - Throws: Also if vipd stops, or the admin interrupts the command.
+  nonisolated(nonsending) func verdict(
+    on command: HandoverGate.Command, awaiting patience: Patience, requireWanted: () throws(ControlFailure) -> Void = {}
+  ) async throws(ControlFailure) -> HandoverVerdict {
     let start: Instant = .now()
     let begin: Duration = Rechecks.name(atUptime: start - context.startedAt)
     var nextRequest: Instant = start
     while true {
       let view: ClusterView = await view()
       try context.requireRunning()
+      try requireWanted()
       guard !Task.isCancelled else { throw ControlFailure("the command was interrupted, and has changed nothing") }
       let now: Instant = .now()
       let readiness: [VRID: Readiness] = patience == .none ? view.readiness : view.readiness(since: begin)

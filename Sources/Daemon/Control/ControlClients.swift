@@ -193,11 +193,11 @@ actor ControlClients {
   }
 
   private func perform(_ command: ControlCommand) async -> ControlResponse {
-    guard verbsInProgress.insert(command.verb).inserted else {
-      return .refusal(.conflict, "another \(command.verb) is in progress (try again when it finishes)")
+    guard verbsInProgress.insert(command.kind).inserted else {
+      return .refusal(.conflict, "another \(command.kind) is in progress (try again when it finishes)")
     }
     defer {
-      verbsInProgress.remove(command.verb)
+      verbsInProgress.remove(command.kind)
       // Even a status that is still being prepared may describe the node before this command.
       cache = nil
       afterCommand()

@@ -2,6 +2,7 @@
 
 import Configuration
 import ControlAPI
+import NetworkTypes
 
 /// A command of an admin, as the control server passes it to the daemon.
 public enum ControlCommand: Sendable {
@@ -15,6 +16,11 @@ public enum ControlCommand: Sendable {
   case move(to: String, only: [String])
   /// Ends a drain, the demotions, and a move to this node.
   case resume(ResumeScope)
+
+  /// Only one command of each kind runs at a time. A forced drain must not wait for a plain one.
+  var kind: String {
+    if case .drain(let request) = self, request.isForced { "forced drain" } else { verb }
+  }
 
   /// The command's name in messages.
   var verb: String {
@@ -35,6 +41,8 @@ public struct DrainRequest: Sendable, Hashable {
   var isForced = false
   /// Whether the admin wants to wait for the open connections. Then the drain is refused if it would break any.
   var waits = false
+  /// When vipd got the drain that this request repeats; nil for a new one.
+  var firstRequest: Instant?
 }
 
 // MARK: - Queries
@@ -45,7 +53,7 @@ extension ControlCommand {
   /// How many characters of an invalid option an error message repeats.
   private static let maxQuoted = 40
 
-  /// Parses `for=1800&force=true&wait=true`. Each option may be missing.
+  /// Parses `for=1800&force=true&wait=true&first_request=1234`. Each option may be missing.
   static func drain(query: Substring) throws(ControlFailure) -> ControlCommand {
     var request = DrainRequest()
     for option in query.split(separator: "&") {
@@ -59,6 +67,8 @@ extension ControlCommand {
       case ("force", "true")?: request.isForced = true
       case ("force", "false")?: request.isForced = false
       case ("wait", "true")?: request.waits = true
+      case ("first_request", let value)? where UInt64(value) != nil:
+        request.firstRequest = UInt64(value).map { Instant(sinceBoot: .microseconds($0)) }
       default: throw ControlFailure("\(option.prefix(maxQuoted)): unknown option (use for=SECONDS or force=true)")
       }
     }

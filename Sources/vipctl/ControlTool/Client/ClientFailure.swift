@@ -23,7 +23,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
   /// vipd has refused the request, with this HTTP status and reason.
   case rejected(status: Int, String)
   /// vipd has refused a drain or a move for this reason, which ends if the condition becomes true.
-  case premature(String, awaitedCondition: String)
+  case premature(String, awaitedCondition: String, firstRequest: Int?)
   /// vipd has tried a cluster file, and has not applied it, for this reason.
   case notApplied(String, ReloadPlan)
 
@@ -49,7 +49,7 @@ enum ClientFailure: Error, Sendable, Hashable, CustomStringConvertible {
     case .disconnected(let endpoint): "vipd at \(endpoint) closed the connection (it is stopping or restarting)"
     case .notVipd(let endpoint, let reason): "\(endpoint): not a response from vipd: \(printable(reason))"
     // A cluster file may have several errors, each on its own line.
-    case .rejected(_, let reason), .premature(let reason, _), .notApplied(let reason, _):
+    case .rejected(_, let reason), .premature(let reason, _, _), .notApplied(let reason, _):
       printableLines(reason).joined(separator: "\n")
     }
   }

@@ -47,11 +47,15 @@ struct ControlClient: Sendable {
     return try await withLongTimeout.command("reload" + request.query)
   }
 
-  func drain(for duration: Duration?, force: Bool, wait: Bool) async throws(ClientFailure) -> ControlConfirmation {
+  /// - Parameter firstRequest: from the refusal of the drain that this one repeats.
+  func drain(for duration: Duration?, force: Bool, wait: Bool, firstRequest: Int?) async throws(ClientFailure)
+    -> ControlConfirmation
+  {
     var parameters: [String] = []
     if let duration { parameters.append("for=\(duration.components.seconds)") }
     if force { parameters.append("force=true") }
     if wait { parameters.append("wait=true") }
+    if let firstRequest { parameters.append("first_request=\(firstRequest)") }
     let query = parameters.isEmpty ? "" : "?" + parameters.joined(separator: "&")
     return try await withLongTimeout.command("drain" + query)
   }
@@ -148,7 +152,9 @@ struct ControlClient: Sendable {
     guard let failure = try? JSON.decode(ControlFailure.self, from: body) else {
       return .notVipd(endpoint, "HTTP status \(status)")
     }
-    if let condition = failure.awaitedCondition { return .premature(failure.error, awaitedCondition: condition) }
+    if let condition = failure.awaitedCondition {
+      return .premature(failure.error, awaitedCondition: condition, firstRequest: failure.firstRequest)
+    }
     if let plan = failure.plan { return .notApplied(failure.error, plan) }
     return .rejected(status: status, failure.error)
   }

@@ -56,7 +56,9 @@ struct DrainCommand: AsyncParsableCommand {
     if wait != nil, let obstacle = DrainProcedure.obstacleToWaiting(in: status) { throw failure(obstacle) }
     let request = HandoverRequest(
       client: daemon.client,
-      send: { try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil) },
+      send: {
+        try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil, firstRequest: $0)
+      },
       hints: \.resumeHintsForSuccessors)
     let success: HandoverRequest.Success = try await request.run(from: status)
     var before: NodeStatus = success.before
@@ -103,7 +105,7 @@ struct DrainCommand: AsyncParsableCommand {
         outcome = .resumed
       case .moveBack(let routers):
         do {
-          let request = HandoverRequest(client: client, send: { try await client.move(routers, to: node) })
+          let request = HandoverRequest(client: client, send: { _ in try await client.move(routers, to: node) })
           outcome = .movedBack(try await request.run(from: client.status()).confirmation.message)
         } catch {
           outcome = .movedBack("\(node) is resumed, but cannot take it back: \(error)")

@@ -22,7 +22,8 @@ struct HandoverRequest {
   }
 
   let client: ControlClient
-  let send: () async throws -> ControlConfirmation
+  /// Gets the ``ControlFailure/firstRequest`` of the last refusal.
+  let send: (Int?) async throws -> ControlConfirmation
   /// The advice to print after a refusal.
   var hints: (NodeStatus) -> [String] = { _ in [] }
 
@@ -31,6 +32,7 @@ struct HandoverRequest {
     let deadline = ContinuousClock.now + Self.maxWait
     var before = status
     var announcedCondition: String?
+    var firstRequest: Int?
     let notice: Task<Void, any Error> = Task {
       try await Task.sleep(for: Self.usualTime)
       Terminal.writeToStandardError("vipd still awaits the successor's new health checks, or its takeover")
@@ -38,8 +40,9 @@ struct HandoverRequest {
     defer { notice.cancel() }
     while true {
       do {
-        return Success(confirmation: try await send(), before: before, hasWaited: announcedCondition != nil)
-      } catch ClientFailure.premature(_, let condition) where ContinuousClock.now < deadline {
+        return Success(confirmation: try await send(firstRequest), before: before, hasWaited: announcedCondition != nil)
+      } catch ClientFailure.premature(_, let condition, let first) where ContinuousClock.now < deadline {
+        firstRequest = first
         notice.cancel()
         if condition != announcedCondition {
           Terminal.writeToStandardError(

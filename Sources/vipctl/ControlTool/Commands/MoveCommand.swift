@@ -39,7 +39,7 @@ struct MoveCommand: AsyncParsableCommand {
 
   func run() async throws {
     let request = HandoverRequest(
-      client: daemon.client, send: { try await daemon.client.move(addresses, to: node) },
+      client: daemon.client, send: { _ in try await daemon.client.move(addresses, to: node) },
       hints: { status in [status.resumeHint(for: node)].compactMap(\.self) })
     let success: HandoverRequest.Success = try await request.run(from: daemon.client.status())
     Terminal.write(printable(success.confirmation.message) + "\n")

@@ -14,6 +14,12 @@ struct NewEvidenceTests {
     trackers: ["app": "script: [/usr/bin/test, '!', -e, /run/broken], interval: 1h, timeout: 10s, fall: 3"],
     more: ["preempt: false"])
 
+  /// Likewise, and a run lasts while /run/hold exists.
+  private static let holding = ClusterFile(trackers: [
+    "app": "script: [/bin/sh, -c, 'while [ -e /run/hold ]; do touch /run/held; sleep 0.1; done; [ ! -e /run/broken ]'], "
+      + "root: true, interval: 1h, timeout: 10m, fall: 30"
+  ])
+
   @Test("A successor that has just broken is awaited")
   func failedRun() async throws {
     try await Cluster.with(Self.rare, on: .lan(nodes: 2)) { cluster in
@@ -50,13 +56,28 @@ struct NewEvidenceTests {
     }
   }
 
+  @Test(
+    "A later command cancels a drain, whether vipd awaits a check or vipctl repeats it",
+    arguments: [("hold", ["resume"]), ("broken", ["resume"]), ("hold", ["drain", "--force"])])
+  func cancellation(obstacle: String, command: [String]) async throws {
+    try await Cluster.with(Self.holding, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
+      try cluster["n2"].perform("touch /run/\(obstacle)")
+      let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain"])
+      try await cluster.wait(until: "it waits") {
+        try drain.log.contains("waiting until") || cluster["n2"].shell("ls /run").contains("held")
+      }
+      try cluster["n1"].require(Programs.beside("vipctl"), command)
+      try cluster["n2"].perform("rm /run/\(obstacle)")
+      #expect(try await drain.wait() == .exited(1))
+      #expect(drain.log.contains("canceled by `vipctl \(command.joined(separator: " "))`"), "\(drain.log)")
+      #expect(try cluster.status("n1").drain?.forced == (command == ["resume"] ? nil : true))
+    }
+  }
+
   @Test("A drain that is interrupted while it awaits a check changes nothing, and a forced one awaits nothing")
   func interruption() async throws {
-    let script = "while [ -e /run/hold ]; do touch /run/held; sleep 0.1; done"
-    let file = ClusterFile(trackers: [
-      "app": "script: [/bin/sh, -c, '\(script)'], root: true, interval: 1h, timeout: 10m"
-    ])
-    try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in
+    try await Cluster.with(Self.holding, on: .lan(nodes: 2)) { cluster in
       try await cluster.holder(is: "n1")
       try await cluster.awaitStatus(on: "n1", saying: "n2, ready")
       try cluster["n2"].perform("touch /run/hold")
