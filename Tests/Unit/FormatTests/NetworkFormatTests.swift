@@ -185,7 +185,12 @@ struct NetworkFormatTests {
     #expect(status.freshness.probedAt.keys.sorted() == ["n1", "n2", "n3"])
     let concerns: [Concern] = [.unfit(fault: "backend fails"), .closedPort(port: "port 8080")]
     #expect(status.summary.addresses.first?.readiness.concerns["n3"] == concerns)
-    try expect(status, isWrittenAs: text)
+    try expect(status, isWrittenAs: Self.withoutKeyOf13(text))
+  }
+
+  /// vipctl 0.14.0 does not need this key, which only 0.13 read.
+  private static func withoutKeyOf13(_ status: String) -> String {
+    status.replacing(/"older_nodes" *: *\[\s*\],/, with: "")
   }
 
   @Test("The response of /v1/status, with a loss of packets and a failed run")
@@ -196,6 +201,6 @@ struct NetworkFormatTests {
     #expect(status.summary.addresses.first?.readiness.concerns["n3"] == concerns)
     let loss = try #require(status.summary.addresses.last?.outsideView?.loss)
     #expect(loss.percent == 20 && loss.observers == ["n1"])
-    try expect(status, isWrittenAs: text)
+    try expect(status, isWrittenAs: Self.withoutKeyOf13(text))
   }
 }

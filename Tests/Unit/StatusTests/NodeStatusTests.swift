@@ -34,7 +34,7 @@ import TextOutput
         "cluster":"swarm-prod","configuration":{"digest":"a1b2","file":"/etc/vipd/vipd.yaml","loaded_seconds":3},\
         "connections":{"abandoned":0,"ignored":[],"keeping":false,"old":0,"old_elsewhere":{},"oldest":[],"open":0,\
         "resets":0},\
-        "drain":null,"freshness":{"files_examined_at":0,"max_regular_age_seconds":0,"older_nodes":[],\
+        "drain":null,"freshness":{"files_examined_at":0,"max_regular_age_seconds":0,"probed_at":{},\
         "rechecked_at":{},"requested_at":null},\
         "health":{"healthy":true,"problems":[]},"hooks":[],"node":"swarm1","nodes":[],\
         "peers":[{"address":"10.0.10.32","interval_seconds":null,"last_heard_seconds":null,"mismatches":[],\

@@ -103,10 +103,6 @@ struct ReadinessTests {
     Row("its port was open before the command", [unsurveyed]) { $0.survey(probed: []) },
     Row("a holder with a failing check finds it open", []) { $0.survey(probed: ["swarm1"]) },
     Row("only a third node has looked yet", []) { $0.survey(closedFor: ["swarm1"], probed: ["swarm3"]) },
-    Row("a node of 0.13 has looked", []) {
-      $0.survey(probed: [])
-      $0.checked = ["swarm2", "swarm3"]
-    },
     Row("one finds it closed, and one is still to look", [unsurveyed]) {
       $0.survey(closedFor: ["swarm1"], probed: ["swarm1"])
     },

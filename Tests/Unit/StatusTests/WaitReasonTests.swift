@@ -36,7 +36,7 @@ struct WaitReasonTests {
       func recheck(of node: String) -> Rechecks.Message {
         Rechecks.Message(
           request: request, responses: ["swarm1": responders.contains(node) ? request : earlier],
-          probeResponses: ["swarm1": probers.contains(node) ? request : earlier])
+          probeResponses: ["swarm1": (responders + probers).contains(node) ? request : earlier])
       }
       local.recheck = recheck(of: "swarm1")
       var reports = reports

@@ -238,15 +238,10 @@ struct ApplyRuleTests {
     #expect(nodes.withFileChanged(since: "old", .seconds(60), besides: "new") == changed)
   }
 
-  @Test("Each side recognizes the first message of 0.13, and refuses it")
-  func olderSide() throws {
-    guard case .ready(let ofAgent, _) = try JSON.decode(ApplyResponse.self, from: #"{"ready":{}}"#.utf8),
-      case .open(_, let ofAdmin) = try JSON.decode(ApplyRequest.self, from: #"{"open":{"path":"/a"}}"#.utf8)
-    else { throw CommandFailure("the messages differ") }
-    for revision in [ofAgent, ofAdmin] {
-      let failure = #expect(throws: ApplyProtocol.Mismatch.self) { try ApplyProtocol.require(revision) }
-      #expect("\(try #require(failure))".contains("finish the upgrade"))
-    }
+  @Test("Each side refuses another revision of the messages")
+  func otherRevision() throws {
+    let failure = #expect(throws: ApplyProtocol.Mismatch.self) { try ApplyProtocol.require(ApplyProtocol.revision + 1) }
+    #expect("\(try #require(failure))".contains("finish the upgrade"))
     try ApplyProtocol.require(ApplyProtocol.revision)
   }
 

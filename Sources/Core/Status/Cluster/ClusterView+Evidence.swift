@@ -18,7 +18,7 @@ extension ClusterView {
   /// - Parameter begin: the uptime at which this node has requested that recheck.
   public func readiness(since begin: Duration) -> [VRID: Readiness] {
     let checked: Set<String> = Set(responses(\.responses).filter { $0.value >= begin }.keys)
-    let probed: Set<String> = checked.union(responses(\.probeResponses).filter { $0.value >= begin }.keys)
+    let probed: Set<String> = Set(responses(\.probeResponses).filter { $0.value >= begin }.keys)
     var all: [VRID: Readiness] = readiness
     for election in cluster.local.elections {
       for node in cluster.nodeNames {

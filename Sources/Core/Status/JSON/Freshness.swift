@@ -4,10 +4,8 @@ public struct Freshness: Codable, Sendable, Hashable {
   @OptionalSeconds public var requestedAt: Duration?
   /// For each node that has responded to a request: its good results are newer than this.
   var recheckedAt: [String: Seconds] = [:]
-  /// Likewise, but only for its probes and its files on disk; nil from a vipd that states no concerns either.
-  public var probedAt: [String: Seconds]?
-  /// vipctl 0.13 rejects a status without this key, and would then skip the restart in a downgrade.
-  var retiredKey: [String]? = []
+  /// Likewise, but only for its probes and its files on disk.
+  var probedAt: [String: Seconds] = [:]
   /// The time within which a node repeats all its checks and probes without a request.
   @Seconds var maxRegularAge: Duration
   /// When this node has last compared its files on disk with those in effect.
@@ -17,7 +15,6 @@ public struct Freshness: Codable, Sendable, Hashable {
     case requestedAt = "requested_at"
     case recheckedAt = "rechecked_at"
     case probedAt = "probed_at"
-    case retiredKey = "older_nodes"
     case maxRegularAge = "max_regular_age_seconds"
     case filesExaminedAt = "files_examined_at"
   }
@@ -27,8 +24,7 @@ public struct Freshness: Codable, Sendable, Hashable {
   }
 
   func hasProbed(_ node: String, since begin: Duration) -> Bool {
-    let isProbeNew: Bool = probedAt?[node].map { $0.wrappedValue >= begin } ?? false
-    return isProbeNew || hasRechecked(node, since: begin)
+    probedAt[node].map { $0.wrappedValue >= begin } ?? false
   }
 }
 

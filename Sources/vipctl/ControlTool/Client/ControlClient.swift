@@ -42,8 +42,8 @@ struct ControlClient: Sendable {
   }
 
   func reload(_ request: ReloadRequest = ReloadRequest()) async throws(ClientFailure) -> ControlConfirmation {
-    // Detects a frozen vipd within the normal timeout.
-    _ = try await status()
+    // Detects a frozen vipd within the normal timeout. Its version may differ, so the status is not decoded.
+    _ = try await send("GET", "/v1/status")
     return try await withLongTimeout.command("reload" + request.query)
   }
 

@@ -76,10 +76,6 @@ final class ApplyAgent {
     var host = HostState(
       digest: try files.read().map(ClusterFile.digest), keyFingerprint: NodeFiles.keyFingerprint)
     guard let status = try await status() else { return host }
-    // That vipd would remove a holder without asking who takes over.
-    guard status.freshness.probedAt != nil else {
-      throw CommandFailure("vipd \(printable(status.version)) is still running (restart it to finish the upgrade)")
-    }
     if asksForRecheck {
       recheck = status.uptime
       try await client.requestRecheck()

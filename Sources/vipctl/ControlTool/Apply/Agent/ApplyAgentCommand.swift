@@ -36,7 +36,7 @@ struct ApplyAgentCommand: AsyncParsableCommand {
 
   private func serveThroughSudo(_ input: inout LineChannel, signals: CInt) throws {
     while let request = try nextRequest(in: &input, within: Self.maxInitialSilence, signals: signals) {
-      guard case .becomeRoot(let hasPassword) = request else { return try ApplyProtocol.require(nil) }
+      guard case .becomeRoot(let hasPassword) = request else { throw CommandFailure("the agent is not root yet") }
       guard try Sudo.runAgent(hasPassword: hasPassword) == .needsPassword else { return }
       try respond(.needsPassword)
     }

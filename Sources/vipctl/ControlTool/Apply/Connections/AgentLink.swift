@@ -71,8 +71,6 @@ final class AgentLink {
       if case .text(let text) = error { line = .text(text) } else { line = try output.next(ApplyResponse.self) }
       switch line {
       case .message(let response): return .response(response)
-      // An agent of another version starts sudo unasked.
-      case .text(Sudo.prompt): try ApplyProtocol.require(nil)
       case .text(let text): record(text)
       case .nothing: return nil
       // ssh may say why only after it has closed its output.

@@ -34,7 +34,6 @@ final class Fleet {
   private func record(_ response: ApplyResponse, from link: AgentLink) throws -> Greeting {
     guard case .ready(let revision, let greeting) = response else { throw CommandFailure.unexpectedResponse }
     try ApplyProtocol.require(revision)
-    guard let greeting else { throw CommandFailure.unexpectedResponse }
     link.greeting = greeting
     return greeting
   }

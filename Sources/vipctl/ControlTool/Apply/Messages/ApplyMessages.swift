@@ -12,7 +12,7 @@ enum ApplyProtocol {
       "it has another version of vipd than the host that runs `apply` (finish the upgrade on all nodes and on that host first)"
   }
 
-  static func require(_ other: Int?) throws(Mismatch) {
+  static func require(_ other: Int) throws(Mismatch) {
     guard other == revision else { throw Mismatch() }
   }
 }
@@ -22,7 +22,7 @@ enum ApplyRequest: Codable, Sendable {
   /// Start an agent with sudo, which takes over the connection.
   case becomeRoot(hasPassword: Bool)
   /// Take the node's lock, and describe the host. This is the first request to root, and comes only once.
-  case open(path: String, revision: Int?)
+  case open(path: String, revision: Int)
   /// Send the cluster file, even an invalid one.
   case readFile
   /// Send the cluster key, for a new node.
@@ -57,7 +57,7 @@ enum ApplyRequest: Codable, Sendable {
 /// What a node's agent answers.
 enum ApplyResponse: Codable, Sendable {
   /// The agent has started. It says so unasked.
-  case ready(revision: Int?, Greeting?)
+  case ready(revision: Int, Greeting)
   /// sudo wants a password, or another one.
   case needsPassword
   /// sudo reads the next line as the password. The response follows.
