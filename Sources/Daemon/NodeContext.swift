@@ -72,13 +72,16 @@ final class NodeContext {
     }
   }
 
-  /// What the next vipd would make of `next` on this host.
-  func edit(to next: ClusterConfiguration) -> FileLedger.Edit {
-    let hostAddresses: Set<IPAddress> = Set(driver.node.host.interfaces.flatMap(\.addresses).map(\.ip))
-    let node: NodeName? = isNodeFixed ? next.node(named: name)?.name : (try? next.node(holding: hostAddresses))?.name
-    let routers: [VirtualRouterConfiguration] = next.virtualRouters(for: node ?? name, without: ledger.addressesInUse)
-    return FileLedger.Edit(
-      next, node: node, rejection: routers == ownRouters ? nil : driver.checks.rejection(of: routers))
+  /// Tells what the next vipd would make of a file on this host. Any thread may call it.
+  var editJudge: @Sendable (ClusterConfiguration) -> FileLedger.Edit {
+    { [name, isNodeFixed, cluster, ledger, running = driver.snapshot()] next in
+      let hostAddresses: Set<IPAddress> = Set(running.host.interfaces.flatMap(\.addresses).map(\.ip))
+      let node: NodeName? = isNodeFixed ? next.node(named: name)?.name : (try? next.node(holding: hostAddresses))?.name
+      let routers: [VirtualRouterConfiguration] = next.virtualRouters(for: node ?? name, without: ledger.addressesInUse)
+      let isSame: Bool = routers == cluster.virtualRouters(for: name, without: ledger.withheld.all)
+      let rejection: String? = isSame ? nil : CommandChecks(of: running, at: .now()).rejection(of: routers)
+      return FileLedger.Edit(next, node: node, rejection: rejection)
+    }
   }
 
   func use(_ file: LoadedConfiguration) {

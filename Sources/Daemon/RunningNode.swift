@@ -182,7 +182,7 @@ actor RunningNode {
       stop(because: "a restart with an invalid cluster file")
       return
     }
-    let edit: FileLedger.Edit = context.edit(to: next)
+    let edit: FileLedger.Edit = context.editJudge(next)
     let plan = RestartPlan(from: context, to: next, as: edit.node ?? context.name)
     if let obstacle = obstacle(to: plan, with: edit) {
       stop(because: obstacle)

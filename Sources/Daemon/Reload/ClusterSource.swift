@@ -4,6 +4,7 @@ import ControlAPI
 import Glibc
 import HostTools
 import ProblemTypes
+import Status
 
 /// The cluster file and the cluster key on disk.
 public struct ClusterSource: Sendable {
@@ -83,20 +84,10 @@ public struct ClusterSource: Sendable {
   }
 
   /// How the files on disk differ from those that vipd has loaded.
-  enum DiskState: Equatable {
-    case unchanged
-    case edited(ClusterConfiguration)
-    /// The cluster file was edited, and the next vipd could not load it.
-    case invalid
-    /// Files must be restored. That comes before any edit, because a reload would fail.
-    case unreadable([Problem])
-    /// A passing fault of the host has kept vipd from reading them.
-    case unknown
-  }
-
+  ///
   /// A cluster file that only root may read counts as unchanged if vipd starts as root: it warns of that at its start.
-  nonisolated(nonsending) func diskState(since accepted: LoadedConfiguration) async -> DiskState {
-    await WorkerThread.reader.run {
+  nonisolated(nonsending) func diskState(in context: NodeContext) async -> FileLedger.DiskState {
+    await WorkerThread.reader.run { [accepted = context.file, edit = context.editJudge] in
       let problems = accepted.requiredFiles.compactMap { $0.examine(startsAsRoot: startsAsRoot) }
       guard problems.isEmpty else { return .unreadable(problems) }
       let present: [UInt8]
@@ -107,16 +98,16 @@ public struct ClusterSource: Sendable {
       }
       guard present != accepted.contents else { return stateOfKeys(in: accepted) }
       do throws(LoadFailure) {
-        return .edited(try loadForNextStart().cluster)
+        return .edited(edit(try loadForNextStart().cluster))
       } catch {
         guard mayPassAtStart(error), let cluster = parse(present).configuration else { return .invalid }
-        return .edited(cluster)
+        return .edited(edit(cluster))
       }
     }
   }
 
   /// Reads the keys again, without the cost of parsing the cluster file.
-  private func stateOfKeys(in accepted: LoadedConfiguration) -> DiskState {
+  private func stateOfKeys(in accepted: LoadedConfiguration) -> FileLedger.DiskState {
     do throws(LoadFailure) {
       _ = try keyFile.read()
       for (id, source) in accepted.signingSources { _ = try Credentials.key(id, from: source) }
@@ -126,7 +117,7 @@ public struct ClusterSource: Sendable {
     }
   }
 
-  private func state(after failure: LoadFailure) -> DiskState {
+  private func state(after failure: LoadFailure) -> FileLedger.DiskState {
     guard failure.isMistake else { return .unknown }
     return mayPassAtStart(failure)
       ? .unchanged : .unreadable([Problem(.unreadableFile, "a restart would fail: \(failure)")])

@@ -34,18 +34,12 @@ final class DiskWatch {
     isRequested = false
     let begin: Instant = .now()
     let compared: LoadedConfiguration = context.file
-    let found: ClusterSource.DiskState = await source.diskState(since: compared)
+    let found: FileLedger.DiskState = await source.diskState(in: context)
     // A reload has come between.
     guard compared.digest == context.file.digest, compared.requiredFiles == context.file.requiredFiles else {
       return request()
     }
     examinedAt = begin
-    switch found {
-    case .unknown: context.record(.examined(.unknown, begin: begin))
-    case .unchanged: context.record(.examined(.unchanged, begin: begin))
-    case .edited(let file): context.record(.examined(.edited(context.edit(to: file)), begin: begin))
-    case .invalid: context.record(.examined(.invalid, begin: begin))
-    case .unreadable(let problems): context.record(.examined(.unreadable(problems), begin: begin))
-    }
+    context.record(.examined(found, begin: begin))
   }
 }

@@ -143,13 +143,13 @@ final class Reloader {
     -> ControlConfirmation
   {
     defer { endTrial() }
-    let onDisk: ClusterSource.DiskState = await source.diskState(since: accepted)
+    let onDisk: FileLedger.DiskState = await source.diskState(in: context)
     if case .unreadable(let problems) = onDisk, !request.expectsKey {
       throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
     }
     let loaded = try await source.load(isStaged: request.isStaged)
     let (plan, findings) = try await trial(of: loaded, request, asking: inquiry)
-    if onDisk == .edited(loaded.cluster) { remember(plan, findings, ofFileOnDisk: loaded.cluster) }
+    if case .edited(let edit) = onDisk, edit.file == loaded.cluster { remember(plan, findings, ofFileOnDisk: edit.file) }
     guard plan.verdict == .unchanged else {
       let isSameFile: Bool = loaded.digest == accepted.digest
       let subject: String = isSameFile && context.withheldAddresses.isEmpty ? "a key or a password" : source.path
