@@ -50,7 +50,7 @@ struct FileLedgerTests {
     }
   }
 
-  @Test("A refusal outlasts a rollout and its rollback, and rests while its file is in effect")
+  @Test("A refusal outlasts a rollout and its rollback, and ends once its file has been applied")
   func rollback() throws {
     let edit = try Self.file(39, 77)
     var ledger = try ledger(after: [
@@ -61,7 +61,7 @@ struct FileLedgerTests {
     ledger.handle(.applied(edit, withholding: []), at: at(1))
     #expect(ledger.restartOutlook == .same && ledger.addressesInUse == [])
     for event in [.applied(try Self.file(39, 40), withholding: []), onDisk(edit)] { ledger.handle(event, at: at(2)) }
-    #expect(ledger.restartOutlook == .appliesRefusedFile && ledger.addressesInUse == [ip(77)])
+    #expect(ledger.restartOutlook == .appliesUntriedFile && ledger.addressesInUse == [])
   }
 
   @Test("A rejection ends only with a comparison that has begun after it")

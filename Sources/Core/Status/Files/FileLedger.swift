@@ -93,7 +93,7 @@ public struct FileLedger: Sendable {
       if isRefused { refusals = refusals.suffix(Self.maxRefusals - 1) + [Refusal(file: file, inUse: inUse)] }
     case .rejected(let reason): lastRejection = (reason, now)
     case .applied(let file, let addresses):
-      // The refusal of a forced file stays, because a rollback may leave that file on disk.
+      refusals.removeAll { $0.file == file }
       inEffect = file.virtualAddresses
       disk = .unchanged
       lastRejection = nil
