@@ -109,8 +109,7 @@ final class ClusterReports: Sendable {
   /// Whether other nodes can connect to the port of a virtual router's `verify` on a node's own address.
   func portState(of node: String, in router: String) -> PortState {
     let surveys = reportedRoles(of: router).filter { $0.node != node }.compactMap(\.role.reachability?.portSurvey)
-    if surveys.contains(where: { $0.openNodes.contains(node) }) { return .open }
-    return surveys.contains { $0.closedNodes.contains(node) } ? .closed : .unknown
+    return PortState(of: node, in: surveys)
   }
 
   /// Whether this node lacks a current report from `node`.

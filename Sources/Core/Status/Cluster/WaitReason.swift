@@ -84,23 +84,19 @@ extension NodeStatus {
 
   private func hasNewEvidence(_ member: ClusterNodeStatus, since begin: Duration) -> Bool {
     let mayServe: Bool = mayServe(member.node)
-    if mayServe ? freshness.hasRechecked(member.node, since: begin) : freshness.hasProbed(member.node, since: begin) {
-      return true
-    }
     let isStalled: Bool = mayServe && member.report?.health.problems.contains { $0.kind == .stalledTracker } == true
-    guard !hasRequestedRecheck(since: begin), !isStalled, let age = member.lastReport else { return false }
-    return uptime - age - freshness.maxRegularAge >= begin
+    let reportedAt: Duration? = isStalled ? nil : member.lastReport.map { uptime - $0 }
+    return freshness.isNew(mayServe ? .all : .probes, of: member.node, since: begin, reportedAt: reportedAt)
   }
 
   /// Whether this node's checks that are up have all passed after a recheck at this uptime, or later.
   public func hasOwnEvidence(since begin: Duration) -> Bool {
-    freshness.hasRechecked(node, since: begin) && !trackers.contains(where: \.isFalling)
+    freshness.isNew(.all, of: node, since: begin) && !trackers.contains(where: \.isFalling)
   }
 
   /// Whether vipd has asked the nodes for a recheck at this uptime, or later.
   public func hasRequestedRecheck(since begin: Duration) -> Bool {
-    guard let requestedAt = freshness.requestedAt else { return false }
-    return requestedAt >= begin
+    freshness.hasRequest(since: begin)
   }
 
   /// What `vipctl resume` waits for: whether a survey of this node's port may be older than `begin`, or is about to
@@ -109,16 +105,20 @@ extension NodeStatus {
     summary.addresses.contains { address in
       let mayRescue: Bool = address.isOutage && role(of: node, in: address)?.checks != .failing
       guard !mayRescue else { return false }
-      let surveys: [(node: String, survey: PortSurvey)] = nodes.filter { !isInMaintenance($0) }.compactMap { member in
-        role(of: member.node, in: address)?.reachability?.portSurvey.map { (member.node, $0) }
+      var surveys: [PortSurvey] = []
+      for member in nodes where !isInMaintenance(member) {
+        guard let survey = role(of: member.node, in: address)?.reachability?.portSurvey else { continue }
+        guard freshness.isNew(.probes, of: member.node, since: begin) else { return true }
+        surveys.append(survey)
       }
-      if surveys.contains(where: { !freshness.hasProbed($0.node, since: begin) }) { return true }
 
       guard let own = role(of: node, in: address), own.checks == .passing else { return false }
-      let open: [String] = surveys.flatMap(\.survey.openNodes)
-      if open.contains(node) { return own.isClosed }
-      let isClosed: Bool = surveys.contains { $0.survey.closedNodes.contains(node) }
-      return drain != nil && isClosed && !own.isDemoted && address.holders.contains(where: open.contains)
+      let isHolderOpen: Bool = address.holders.contains { PortState(of: $0, in: surveys) == .open }
+      switch PortState(of: node, in: surveys) {
+      case .open: return own.isClosed
+      case .closed: return drain != nil && !own.isDemoted && isHolderOpen
+      case .unknown: return false
+      }
     }
   }
 

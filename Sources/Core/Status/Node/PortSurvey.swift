@@ -47,4 +47,12 @@ enum PortState {
   case open
   /// All nodes that have tried the port have failed.
   case closed
+
+  init(of node: String, in surveys: [PortSurvey]) {
+    if surveys.contains(where: { $0.openNodes.contains(node) }) {
+      self = .open
+    } else {
+      self = surveys.contains { $0.closedNodes.contains(node) } ? .closed : .unknown
+    }
+  }
 }
