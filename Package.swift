@@ -144,7 +144,7 @@ let package = Package(
       "Sources/vipctl/ControlTool",
       [
         "ControlAPI", "Status", "Convert", "Configuration", "Doctor", "Peers", "ConfigurationFiles",
-        "HealthChecks", "ProblemTypes", "RouterTypes", "VRRP", "HTTPClient", "CLinux", argumentParser,
+        "HealthChecks", "ProblemTypes", "RouterTypes", "VRRP", "HTTPClient", "CLinux", "Failover", argumentParser,
         systemPackage,
       ] + support),
     pureModule(

@@ -145,6 +145,18 @@ struct ReadinessTests {
     #expect(summary.problems.map(\.kind) == [.oneWay] && !summary.firstLine.contains("no standby"))
   }
 
+  @Test(
+    "In an outage, the advice names a drained standby only if nothing else speaks against it", arguments: [true, false])
+  func adviceToResume(hasRoute: Bool) {
+    var facts = Facts()
+    facts.reports["swarm3"] = report(priority: 1, isDrained: true)
+    facts.reports["swarm3"]?.report.roles[0].routeGaps = hasRoute ? [:] : [.ipv4: .lasting]
+    facts.reports["swarm2"]?.report.roles[0].setFault("app fails", .outage)
+    facts.reports["swarm2"]?.report.roles[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
+    let advice = facts.view.summary.problems.first { $0.severity == .critical }?.fix.advice
+    #expect(advice?.contains("`vipctl resume` on swarm3") == hasRoute, "\(advice ?? "none")")
+  }
+
   @Test("The JSON has the concerns, and one from a later version is skipped")
   func json() throws {
     var facts = Facts()

@@ -41,4 +41,9 @@ public struct Readiness: Sendable, Hashable {
   public var alternatives: [String] {
     healthyStandbys.filter { obstacles(of: $0, to: .handover).allSatisfy(\.isMissingEvidence) }
   }
+
+  /// What would still speak against a drained or demoted node after `vipctl resume`.
+  public func obstaclesAfterResume(of node: String) -> [Concern] {
+    obstacles(of: node, to: .rescue).filter { !$0.isUnfit }
+  }
 }

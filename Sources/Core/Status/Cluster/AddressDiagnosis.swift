@@ -111,7 +111,9 @@ struct AddressDiagnosis {
     let working = members.filter { member in
       guard !location.holders.contains(member.node) else { return false }
       let isFit = member.role.checks != .failing && member.role.impact == .harmless
-      return isFit && cluster.portState(of: member.node, in: router) != .closed
+      // A demotion for a closed port counts as that concern, even if the port has opened since.
+      let isReady: Bool = location.readiness.obstaclesAfterResume(of: member.node).allSatisfy { $0.closedPort != nil }
+      return isFit && isReady && cluster.portState(of: member.node, in: router) != .closed
     }
     // Prefer a demoted node, because an admin may still be working on a drained one.
     let demoted = working.first { $0.role.isDemoted && !$0.known.report.isDrained }

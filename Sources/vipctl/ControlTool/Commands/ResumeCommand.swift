@@ -1,5 +1,6 @@
 import ArgumentParser
 import ControlAPI
+import Failover
 import HostTools
 import Status
 import TextOutput
@@ -63,7 +64,9 @@ extension NodeStatus {
     let isDemoted = report.roles.contains(where: \.isDemoted)
     if report.isDrained {
       let drain = summary.problems.first { $0.node == node && $0.kind == .drainedNode }?.text ?? "drained"
-      let repair = isDemoted ? "it is also demoted, so repair it first; " : ""
+      let concern: Concern? = summary.addresses.flatMap { $0.readiness.obstaclesAfterResume(of: node) }.first
+      let caution: String = concern.map { "\($0.words(about: node).cause), so check that first; " } ?? ""
+      let repair: String = isDemoted ? "it is also demoted, so repair it first; " : caution
       return printable("\(node) is \(drain) (\(repair)\(command) when its maintenance is over)")
     }
     guard isDemoted else { return nil }
