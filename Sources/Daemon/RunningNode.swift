@@ -395,8 +395,8 @@ extension RunningNode: ControlSource {
     }
   }
 
-  private var inquiry: HandoverInquiry {
-    HandoverInquiry(context: context, view: { await self.view() }, requestRecheck: { self.requestRecheck() })
+  private var inquiry: InquiryDriver {
+    InquiryDriver(context: context, view: { await self.view() }, requestRecheck: { self.requestRecheck() })
   }
 
   private func view() async -> ClusterView {

@@ -20,7 +20,7 @@ struct DrainHandler {
   let arbiter: DrainArbiter
   /// The thread that keeps connections alive across a move; nil if addresses move without their connections.
   let connections: ConnectionWorker?
-  let inquiry: HandoverInquiry
+  let inquiry: InquiryDriver
   let disk: DiskWatch
 
   private var driver: NodeDriver { context.driver }

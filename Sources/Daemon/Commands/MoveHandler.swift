@@ -10,7 +10,7 @@ import VRRP
 /// `vipctl move`, which pins addresses to a node.
 struct MoveHandler {
   let context: NodeContext
-  let inquiry: HandoverInquiry
+  let inquiry: InquiryDriver
 
   private var driver: NodeDriver { context.driver }
 

@@ -71,7 +71,7 @@ final class Reloader {
   }
 
   /// - Returns: What has changed, and the file's warnings.
-  nonisolated(nonsending) func reload(_ request: ReloadRequest, asking inquiry: HandoverInquiry)
+  nonisolated(nonsending) func reload(_ request: ReloadRequest, asking inquiry: InquiryDriver)
     async throws(ControlFailure) -> ControlConfirmation
   {
     guard !isReloading else { throw ControlFailure("a reload is already in progress (try again when it has finished)") }
@@ -138,7 +138,7 @@ final class Reloader {
 
   /// Throws if the cluster file or a key on disk is unreadable, or differs from the one in effect. A package upgrade
   /// asks this before it restarts vipd, because the restart would fail, or apply an edit that nobody has reloaded.
-  private nonisolated(nonsending) func dryRun(_ request: ReloadRequest, asking inquiry: HandoverInquiry)
+  private nonisolated(nonsending) func dryRun(_ request: ReloadRequest, asking inquiry: InquiryDriver)
     async throws(ControlFailure)
     -> ControlConfirmation
   {
@@ -170,7 +170,7 @@ final class Reloader {
   ///
   /// - Throws: If the running daemon cannot apply the file, even by force.
   private nonisolated(nonsending) func trial(
-    of loaded: LoadedConfiguration, _ request: ReloadRequest, asking inquiry: HandoverInquiry
+    of loaded: LoadedConfiguration, _ request: ReloadRequest, asking inquiry: InquiryDriver
   )
     async throws(ControlFailure) -> (plan: ReloadPlan, findings: [AddressInUse.Finding])
   {
@@ -236,7 +236,7 @@ final class Reloader {
 
   /// Why this node should not give away the addresses that `file` takes from it; nil if it may.
   private nonisolated(nonsending) func refusalOfDeparture(
-    under file: ClusterConfiguration, _ request: ReloadRequest, asking inquiry: HandoverInquiry
+    under file: ClusterConfiguration, _ request: ReloadRequest, asking inquiry: InquiryDriver
   ) async throws(ControlFailure) -> String? {
     let left: [VRID: Set<String>] = routersLeft(under: file)
     guard !left.isEmpty else { return nil }

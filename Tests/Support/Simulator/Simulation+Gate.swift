@@ -30,7 +30,7 @@ extension Simulation {
     return nil
   }
 
-  /// The loop of the daemon's `HandoverInquiry`.
+  /// The loop of the daemon's `InquiryDriver`.
   private mutating func inquire(about command: HandoverGate.Command, on node: Int) -> HandoverVerdict? {
     let deadline: Instant = now + Self.patience
     let begin: Duration = Rechecks.name(atUptime: uptime(on: node))

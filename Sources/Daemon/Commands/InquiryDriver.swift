@@ -6,7 +6,7 @@ import Status
 import VRRP
 
 /// Asks the ``HandoverGate`` about a command, and gets it evidence that is newer than that command.
-struct HandoverInquiry {
+struct InquiryDriver {
   /// What a command waits for before it takes the verdict.
   enum Patience {
     case none
