@@ -68,7 +68,7 @@ struct DrainHandler {
     guard !request.isForced else { return }
     disk.request()
     await disk.examine()
-    var verdict: HandoverVerdict = try await inquiry.verdict(on: .drain, awaiting: .evidence) { () throws(ControlFailure) in
+    var verdict: HandoverVerdict = try await inquiry.verdict(on: .drain) { () throws(ControlFailure) in
       try arbiter.requireNoOverride(since: begin)
     }
     if let obstacle = context.ledger.restartObstacle { verdict.add(restartObstacle: obstacle) }

@@ -23,7 +23,7 @@ struct MoveHandler {
     try context.requireRunning()
     let moving = try routers(called: words, for: successor)
     let command: HandoverGate.Command = .move(moving.map(\.vrid), to: successor)
-    let verdict: HandoverVerdict = try await inquiry.verdict(on: command, awaiting: .evidence)
+    let verdict: HandoverVerdict = try await inquiry.verdict(on: command)
     guard verdict.isAdmitted else { throw ControlFailure(verdict) }
 
     let observer = HandoverObserver(driver: driver)

@@ -240,8 +240,14 @@ final class Reloader {
   ) async throws(ControlFailure) -> String? {
     let left: [VRID: Set<String>] = routersLeft(under: file)
     guard !left.isEmpty else { return nil }
-    let verdict: HandoverVerdict = try await inquiry.verdict(
-      on: .removal(left, isRollout: request.isStaged), awaiting: request.isForced ? .none : .passingConcerns)
+    let command: HandoverGate.Command = .removal(left, isRollout: request.isStaged)
+    let verdict: HandoverVerdict
+    if request.isForced {
+      let readiness: [VRID: Readiness] = await inquiry.view().readiness
+      verdict = HandoverGate(of: driver.node, given: readiness, at: .now()).verdict(on: command)
+    } else {
+      verdict = try await inquiry.verdict(on: command)
+    }
     return verdict.isAdmitted ? nil : verdict.message
   }
 

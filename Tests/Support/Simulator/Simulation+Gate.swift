@@ -1,4 +1,4 @@
-// What `vipctl drain` and `vipctl move` do before the node gets the command, and the facts that they should find.
+// What a drain, a move, and a reload do before the node gets the command, and the facts that they should find.
 
 import Failover
 import NetworkTypes
@@ -7,10 +7,6 @@ import Status
 import VRRP
 
 extension Simulation {
-  private static let pollInterval: Duration = .milliseconds(100)
-  /// For how long vipd waits for evidence, and for how long vipctl repeats a command.
-  private static let patience: Duration = PortSurvey.interval + PortSurvey.maxDelay
-
   /// Drops all events that were scheduled and have not happened yet.
   public mutating func cancelIncidents() { queue.removeIncidents() }
 
@@ -22,32 +18,28 @@ extension Simulation {
     isInquiring = true
     defer { isInquiring = false }
     for node in hosts.indices { wakeMonitor(on: node) }
-    let deadline: Instant = now + Self.patience
+    let start: Instant = now
     while let verdict = inquire(about: command, on: networks.number(of: name)) {
-      guard repeats, verdict.awaitedCondition != nil, now < deadline else { return verdict }
-      skip(Self.pollInterval)
+      guard repeats, verdict.awaitedCondition != nil, Inquiry.repeats(after: now - start) else { return verdict }
+      skip(Inquiry.backoff)
     }
     return nil
   }
 
-  /// The loop of the daemon's `InquiryDriver`.
+  /// Performs the steps of an `Inquiry`. Simulated checks take no time.
   private mutating func inquire(about command: HandoverGate.Command, on node: Int) -> HandoverVerdict? {
-    let deadline: Instant = now + Self.patience
-    let begin: Duration = Rechecks.name(atUptime: uptime(on: node))
-    var nextRequest: Instant = now
+    var inquiry = Inquiry()
     while let vipd = hosts[node].vipd, !hosts[node].isFrozen, !hosts[node].isStopping {
       let monitor: ClusterMonitor = hosts[node].monitoring.monitor
       let view: ClusterView = monitor.view(from: snapshot(of: vipd, on: node), history: hosts[node].history).view
-      let gate = HandoverGate(of: vipd, given: view.readiness(since: begin), at: now)
-      let verdict: HandoverVerdict = gate.verdict(on: command)
-      if !verdict.isAdmitted, now >= nextRequest {
+      let step = inquiry.step(of: command, on: vipd, in: view, slowestRun: .zero, at: now)
+      if step.requestsRecheck {
         let uptime: Duration = uptime(on: node)
         hosts[node].monitoring.monitor.requestRecheck(atUptime: uptime)
         wakeMonitor(on: node)
-        nextRequest = now + Rechecks.requestInterval
       }
-      guard verdict.awaitsEvidence, now < deadline else { return verdict }
-      skip(Self.pollInterval)
+      guard let wait = step.wait else { return step.verdict }
+      skip(wait)
     }
     return nil
   }

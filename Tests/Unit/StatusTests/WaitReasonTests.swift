@@ -249,4 +249,36 @@ struct WaitReasonTests {
       portSurvey: PortSurvey(openNodes: ["swarm1"], closedNodes: []))
     #expect(facts.status.awaitsPortSurvey(since: facts.local.uptime - facts.waited) == isServed)
   }
+
+  @Test("An inquiry asks at once and then every 5 s, unless another command has asked, and again after a restart")
+  func requests() {
+    var status = Facts().status
+    status.drain = DrainStatus(forced: false, remaining: nil)
+    var inquiry = Inquiry()
+    let rows: [(uptime: Int, lastRequest: Int?, asks: Bool)] = [
+      (100, 99, true), (101, 100, false), (105, 100, false), (106, 100, true), (112, 110, false), (2, nil, true),
+      (3, 2, false),
+    ]
+    for row in rows {
+      status.uptime = .seconds(row.uptime)
+      status.freshness.requestedAt = row.lastRequest.map { .seconds($0) }
+      let step = inquiry.stepOfWait(in: status, plainNodes: [])
+      #expect(step.requestsRecheck == row.asks && step.wait != nil, "\(row)")
+    }
+  }
+
+  @Test("`resume` gives a survey up after 8 s")
+  func patienceOfResume() {
+    var facts = Facts()
+    facts.responders = []
+    facts.reports["swarm3"]?.report.roles[0].reachability = Reachability(
+      result: .reachable, hasSucceeded: true, portSurvey: PortSurvey(openNodes: ["swarm1"], closedNodes: []))
+    var status = facts.status
+    var inquiry = Inquiry()
+    let waits = [0, 7, 1].map { seconds in
+      status.uptime += .seconds(seconds)
+      return inquiry.stepOfResume(in: status).wait != nil
+    }
+    #expect(waits == [true, true, false])
+  }
 }

@@ -16,7 +16,7 @@ extension ClusterView {
   /// The same, with a concern for each result that may be older than a recheck.
   ///
   /// - Parameter begin: the uptime at which this node has requested that recheck.
-  public func readiness(since begin: Duration) -> [VRID: Readiness] {
+  func readiness(since begin: Duration) -> [VRID: Readiness] {
     let freshness: Freshness = freshness()
     let checked: [String] = cluster.nodeNames.filter { freshness.isNew(.all, of: $0, since: begin) }
     let probed: [String] = cluster.nodeNames.filter { freshness.isNew(.probes, of: $0, since: begin) }

@@ -94,14 +94,9 @@ extension NodeStatus {
     freshness.isNew(.all, of: node, since: begin) && !trackers.contains(where: \.isFalling)
   }
 
-  /// Whether vipd has asked the nodes for a recheck at this uptime, or later.
-  public func hasRequestedRecheck(since begin: Duration) -> Bool {
-    freshness.hasRequest(since: begin)
-  }
-
   /// What `vipctl resume` waits for: whether a survey of this node's port may be older than `begin`, or is about to
   /// change its demotion. An address in an outage is not worth waiting for, because this node may be its rescue.
-  public func awaitsPortSurvey(since begin: Duration) -> Bool {
+  func awaitsPortSurvey(since begin: Duration) -> Bool {
     summary.addresses.contains { address in
       let mayRescue: Bool = address.isOutage && role(of: node, in: address)?.checks != .failing
       guard !mayRescue else { return false }

@@ -10,8 +10,6 @@ import NetworkTypes
 public struct Rechecks: Sendable {
   /// However many requests arrive, a node repeats its checks no more often.
   static let minInterval: Duration = .seconds(1)
-  /// A command repeats its request after this time, because a failed check may pass long before its next regular run.
-  public static let requestInterval: Duration = .seconds(5)
   /// For how long after a request its results are expected at any moment.
   private static let usualDuration: Duration = .seconds(3)
   /// How much later the last node of the file runs its checks than the first one. Checks may share a test file.
@@ -47,7 +45,7 @@ public struct Rechecks: Sendable {
   var message: Message { Message(request: request, responses: all.responses, probeResponses: probes.responses) }
 
   /// The name of a request that is made at this uptime.
-  public static func name(atUptime uptime: Duration) -> Duration { .milliseconds(Int64(uptime / .milliseconds(1))) }
+  static func name(atUptime uptime: Duration) -> Duration { .milliseconds(Int64(uptime / .milliseconds(1))) }
 
   /// For how long the node at this place in the cluster file delays its checks.
   static func offset(ofPlace place: Int, among count: Int) -> Duration { maxOffset * place / max(1, count - 1) }

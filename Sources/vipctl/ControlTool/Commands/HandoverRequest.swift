@@ -6,9 +6,6 @@ import TextOutput
 
 /// Sends a drain or a move, and repeats it while vipd refuses it only for a concern that may pass within seconds.
 struct HandoverRequest {
-  /// After this time, every node has reported a new survey.
-  private static let maxWait = PortSurvey.interval + PortSurvey.maxDelay
-  private static let backoff = Duration.milliseconds(200)
   /// A healthy cluster with quick checks has handed over by then.
   private static let usualTime: Duration = .seconds(4)
 
@@ -29,7 +26,7 @@ struct HandoverRequest {
 
   /// - Parameter status: the present status.
   func run(from status: NodeStatus) async throws -> Success {
-    let deadline = ContinuousClock.now + Self.maxWait
+    let start: ContinuousClock.Instant = .now
     var before = status
     var announcedCondition: String?
     var firstRequest: Int?
@@ -41,12 +38,12 @@ struct HandoverRequest {
     while true {
       do {
         return Success(confirmation: try await send(firstRequest), before: before, hasWaited: announcedCondition != nil)
-      } catch ClientFailure.premature(_, let condition, let first) where ContinuousClock.now < deadline {
+      } catch ClientFailure.premature(_, let condition, let first) where Inquiry.repeats(after: .now - start) {
         firstRequest = first
         notice.cancel()
         if condition != announcedCondition {
           Terminal.writeToStandardError(
-            printable("waiting until \(condition) (at most \(Self.maxWait.inWords) in all)"))
+            printable("waiting until \(condition) (at most \(Inquiry.patience.inWords) in all)"))
         }
         announcedCondition = condition
       } catch {
@@ -55,7 +52,7 @@ struct HandoverRequest {
         for line in ["\(error)"] + advice { Terminal.report(line) }
         throw ExitCode.failure
       }
-      try await Task.sleep(for: Self.backoff)
+      try await Task.sleep(for: Inquiry.backoff)
       before = try await client.status()
     }
   }

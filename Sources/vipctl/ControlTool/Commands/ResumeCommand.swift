@@ -10,10 +10,6 @@ struct ResumeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "resume", abstract: "End a drain, a demotion, or a move, and return this node to normal operation.")
 
-  private static let pollInterval: Duration = .milliseconds(100)
-  /// Enough to find a closed port, and to confirm the demotion.
-  private static let maxSurveyTime: Duration = .seconds(8)
-
   @Flag(help: "Let this node take addresses although its port seems closed, or its default route is gone.")
   var force: Bool = false
 
@@ -31,14 +27,13 @@ struct ResumeCommand: AsyncParsableCommand {
 
   /// With `failover: true`, lets the other nodes test this node's port now. The maintenance may just have closed it.
   private func awaitPortSurvey() async throws {
-    var status: NodeStatus = try await daemon.client.status()
-    let begin: Duration = status.uptime
-    guard status.awaitsPortSurvey(since: begin) else { return }
-    try await daemon.client.requestRecheck()
-    let deadline: ContinuousClock.Instant = .now + Self.maxSurveyTime
-    while .now < deadline, status.awaitsPortSurvey(since: begin) {
-      try await Task.sleep(for: Self.pollInterval)
-      status = try await daemon.client.status()
+    let client: ControlClient = daemon.client
+    var inquiry = Inquiry()
+    while true {
+      let step: Inquiry.Step<Void> = inquiry.stepOfResume(in: try await client.status())
+      if step.requestsRecheck { try await client.requestRecheck() }
+      guard let wait = step.wait else { return }
+      try await Task.sleep(for: wait)
     }
   }
 }

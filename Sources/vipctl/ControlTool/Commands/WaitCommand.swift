@@ -20,7 +20,6 @@ struct WaitCommand: AsyncParsableCommand {
 
       Exit codes: 0 another node may go down; 1 the timeout has passed, or vipd cannot be asked; 64 usage error.
       """)
-  private static let pollInterval: Duration = .milliseconds(200)
   /// A healthy cluster takes this long to repeat its checks.
   private static let usualTime: Duration = .seconds(3)
   private static let maxListedAddresses: Int = 4
@@ -42,21 +41,16 @@ struct WaitCommand: AsyncParsableCommand {
     let client = ControlClient(endpoint: daemon.endpoint, timeout: DaemonOptions.standardTimeout)
     let start = ContinuousClock.now
     var shown: [String] = []
-    var first: Duration?
-    var lastUptime: Duration = .zero
+    var inquiry = Inquiry()
     while true {
       let waited = ContinuousClock.now - start
       let lines: [String]
       do throws(ClientFailure) {
         let status = try await client.status()
-        let hasRestarted: Bool = status.uptime < lastUptime
-        let begin: Duration = hasRestarted ? status.uptime : first ?? status.uptime
-        first = begin
-        lastUptime = status.uptime
-        let hasAsked: Bool = status.hasRequestedRecheck(since: max(begin, status.uptime - Rechecks.requestInterval))
-        if !hasAsked { try await client.requestRecheck() }
-        lines = Self.lines(for: status.waitReasons(since: begin, plainNodes: assumeReady))
-        if lines.isEmpty { return Terminal.write(printable("ready; \(status.summary.firstLine)") + "\n") }
+        let step: Inquiry.Step = inquiry.stepOfWait(in: status, plainNodes: assumeReady)
+        if step.requestsRecheck { try await client.requestRecheck() }
+        guard step.wait != nil else { return Terminal.write(printable("ready; \(status.summary.firstLine)") + "\n") }
+        lines = Self.lines(for: step.verdict)
       } catch {
         guard error.isOutage else { throw error }
         lines = [error.description]
@@ -68,7 +62,7 @@ struct WaitCommand: AsyncParsableCommand {
         for line in lines where !shown.contains(line) { Terminal.write("waiting: \(line)\n") }
         shown = lines
       }
-      try await Task.sleep(for: Self.pollInterval)
+      try await Task.sleep(for: Inquiry.backoff)
     }
   }
 
