@@ -4,7 +4,7 @@ import Testing
 
 /// The gate's answers in simulated clusters, in which `a` holds the address and `b` is next.
 struct GateCheckerTests {
-  private static let commands: [String] = ["drain a", "move a b"]
+  private static let commands: [String] = ["drain a", "move a b", "reload a r without a"]
 
   /// Gives the command at 8.5 s, which is between two regular port surveys, and between two runs of the check.
   private func checker(after events: String = "", _ command: String, more: String = "") throws -> GateChecker {
@@ -27,7 +27,7 @@ struct GateCheckerTests {
     return try #require(outcome.examination.checkers.first as? GateChecker)
   }
 
-  @Test("In a healthy cluster, both rules give a verdict", arguments: zip(commands, ["", "demotion 101"]))
+  @Test("In a healthy cluster, both rules give a verdict", arguments: zip(commands, ["", "demotion 101", ""]))
   func healthyCluster(command: String, more: String) throws {
     let checker: GateChecker = try checker(command, more: more)
     #expect(checker.admittedMoves == 1)
@@ -64,9 +64,9 @@ struct GateCheckerTests {
     #expect(try checker(after: kind + failures, "drain a").refusals == [])
   }
 
-  @Test("After a single failed run, the gate waits for the next one, and admits the command")
-  func singleFailedRun() throws {
-    let checker: GateChecker = try checker(after: "at 6s: fail site on b runs 1", "drain a")
+  @Test("After a single failed run, the gate waits for the next one, and admits the command", arguments: commands)
+  func singleFailedRun(command: String) throws {
+    let checker: GateChecker = try checker(after: "at 6s: fail site on b runs 1", command)
     #expect(checker.admittedMoves == 1)
     #expect(checker.harmlessCommands == 0)
   }

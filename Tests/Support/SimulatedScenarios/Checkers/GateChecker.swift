@@ -4,7 +4,8 @@ import RouterTypes
 import Simulator
 import VRRP
 
-/// Asks the `HandoverGate` about each unforced drain and each move, which the run itself hands straight to the node.
+/// Asks the `HandoverGate` about each unforced drain, each move, and each file that removes a holder. The run itself
+/// hands them straight to the node.
 ///
 /// 1. If the gate admits the command, addresses that were served must end on a node that serves.
 /// 2. In a cluster without a fault, the gate must admit a harmless command.
@@ -45,7 +46,9 @@ struct GateChecker: Checker {
   ) -> [String] {
     var copy: Simulation = simulation
     copy.cancelIncidents()
-    guard let verdict = copy.ask(command, on: node, repeats: true) else { return [] }
+    // vipctl does not repeat a reload.
+    let repeats: Bool = if case .removal = command { false } else { true }
+    guard let verdict = copy.ask(command, on: node, repeats: repeats) else { return [] }
 
     let mustAdmit: Bool = isFaultless(simulation, model) && isHarmless(command, model)
     if mustAdmit { harmlessCommands += 1 }
@@ -60,8 +63,22 @@ struct GateChecker: Checker {
     switch incident {
     case .drain(let node, isForced: false): (node, .drain)
     case .move(let node, let target): (node, .move(model[node]?.virtualRouters.map(\.vrid) ?? [], to: target))
+    case .reload(let node, let configurations): removal(of: node, under: configurations, model).map { (node, $0) }
     default: nil
     }
+  }
+
+  /// Nil unless the file takes the node out of a virtual router that it holds, and no other node has such a file yet.
+  private func removal(of node: String, under configurations: [VirtualRouterConfiguration], _ model: ClusterModel)
+    -> HandoverGate.Command?
+  {
+    var left: [VRID: Set<String>] = [:]
+    for vrid in model.vrids where !configurations.contains(where: { $0.vrid == vrid }) {
+      let staying: [NodeModel] = model.nodes.filter { $0.name != node && $0.configuration(of: vrid) != nil }
+      guard model.active(vrid).contains(node), model.filesNameAll(vrid), !staying.isEmpty else { continue }
+      left[vrid] = Set(staying.map(\.name))
+    }
+    return left.isEmpty ? nil : .removal(left, isRollout: false)
   }
 
   // MARK: A drain that the run does not have
