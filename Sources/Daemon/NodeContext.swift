@@ -108,6 +108,11 @@ final class NodeContext {
     guard !isStopping, !isRestarting else { throw ControlFailure("vipd is stopping") }
   }
 
+  /// Throws if the client of the present command has hung up.
+  func requireUninterrupted() throws(ControlFailure) {
+    guard !Task.isCancelled else { throw ControlFailure("the command was interrupted, and has changed nothing") }
+  }
+
   /// The link to a helper. Its process starts with its first job.
   func helper(_ kind: HelperKind) -> HelperLink {
     if let helper = helpers[kind] { return helper }

@@ -59,11 +59,15 @@ struct DrainHandler {
   // MARK: Steps of a drain
 
   private nonisolated(nonsending) func requirePossible(_ request: DrainRequest) async throws(ControlFailure) {
-    let begin: Instant = request.firstRequest ?? .now()
+    let begin: Instant = min(request.firstRequest ?? .now(), .now())
     if request.waits, let cause = await obstacleToWaiting() {
       throw refusal("\(cause). If your clients can reconnect, run `vipctl drain` without --wait")
     }
-    while arbiter.isHandingOver { await driver.nextEvent(before: .now() + Self.pollInterval) }
+    while arbiter.isHandingOver {
+      await driver.nextEvent(before: .now() + Self.pollInterval)
+      try context.requireUninterrupted()
+      try arbiter.requireNoOverride(since: begin)
+    }
     try context.requireRunning()
     guard !request.isForced else { return }
     disk.request()

@@ -24,7 +24,7 @@ struct InquiryDriver {
       let view: ClusterView = await view()
       try context.requireRunning()
       try requireWanted()
-      guard !Task.isCancelled else { throw ControlFailure("the command was interrupted, and has changed nothing") }
+      try context.requireUninterrupted()
       let slowestRun: Duration = context.cluster.trackers.map(\.timeout).max() ?? .zero
       let step: Inquiry.Step<HandoverVerdict> = inquiry.step(
         of: command, on: context.driver.node, in: view, slowestRun: slowestRun, at: .now())

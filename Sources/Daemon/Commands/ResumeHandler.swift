@@ -15,7 +15,9 @@ struct ResumeHandler {
 
   /// Returns a message for the admin.
   nonisolated(nonsending) func resume(_ scope: ResumeScope) async throws(ControlFailure) -> String {
-    guard scope != .onlyDrain else { return try await confirm(drainOutcome, once: drains.takeBack()) }
+    if scope == .onlyDrain {
+      return drains.current == nil ? notDrained : try await confirm(drainOutcome, once: drains.takeBack())
+    }
     var effects: [String] = [drainOutcome]
     let pinned: [VirtualRouterConfiguration] = routers { $0.isPinned }
     if !pinned.isEmpty {

@@ -29,11 +29,17 @@ struct ResumeCommand: AsyncParsableCommand {
   private func awaitPortSurvey() async throws {
     let client: ControlClient = daemon.client
     var inquiry = Inquiry()
+    var status: NodeStatus = try await client.status()
     while true {
-      let step: Inquiry.Step<Void> = inquiry.stepOfResume(in: try await client.status())
-      if step.requestsRecheck { try await client.requestRecheck() }
+      let step: Inquiry.Step<Void> = inquiry.stepOfResume(in: status)
+      if step.requestsRecheck {
+        // A drain that waits for its successor must not take effect meanwhile.
+        if status.drain == nil { _ = try await client.resume(.onlyDrain) }
+        try await client.requestRecheck()
+      }
       guard let wait = step.wait else { return }
       try await Task.sleep(for: wait)
+      status = try await client.status()
     }
   }
 }

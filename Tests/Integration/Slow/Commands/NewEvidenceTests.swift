@@ -16,7 +16,8 @@ struct NewEvidenceTests {
 
   /// Likewise, and a run lasts while /run/hold exists.
   private static let holding = ClusterFile(trackers: [
-    "app": "script: [/bin/sh, -c, 'while [ -e /run/hold ]; do touch /run/held; sleep 0.1; done; [ ! -e /run/broken ]'], "
+    "app":
+      "script: [/bin/sh, -c, 'while [ -e /run/hold ]; do touch /run/held; sleep 0.1; done; [ ! -e /run/broken ]'], "
       + "root: true, interval: 1h, timeout: 10m, fall: 30"
   ])
 
@@ -36,7 +37,8 @@ struct NewEvidenceTests {
     }
   }
 
-  @Test("A holder that has just broken leaves, also if the successor shares its fault", arguments: [["n1"], ["n1", "n2"]])
+  @Test(
+    "A holder that has just broken leaves, also if the successor shares its fault", arguments: [["n1"], ["n1", "n2"]])
   func failedRunOfHolder(broken: [String]) async throws {
     try await Cluster.with(Self.rare, on: .lan(nodes: 2)) { cluster in
       try cluster.command("wait", "--timeout", "30s", on: "n1")
@@ -72,6 +74,25 @@ struct NewEvidenceTests {
       #expect(try await drain.wait() == .exited(1))
       #expect(drain.log.contains("canceled by `vipctl \(command.joined(separator: " "))`"), "\(drain.log)")
       #expect(try cluster.status("n1").drain?.forced == (command == ["resume"] ? nil : true))
+    }
+  }
+
+  @Test("`resume` cancels a drain before it awaits the port test, and no time in a request harms vipd")
+  func cancellationBeforeSurvey() async throws {
+    var file = Self.holding
+    file.routers[0].more = ["verify: {tcp: 80, failover: true}"]
+    try await Cluster.withReachableAddress(file, on: .lan(nodes: 2)) { cluster in
+      try cluster["n2"].perform("touch /run/hold")
+      let drain = try cluster["n1"].spawn(Programs.beside("vipctl"), ["drain"])
+      try await cluster.wait(until: "the check runs") { try cluster["n2"].shell("ls /run").contains("held") }
+      let resume = try cluster["n1"].spawn(Programs.beside("vipctl"), ["resume"])
+      #expect(try await drain.wait() == .exited(1) && drain.log.contains("canceled"), "\(drain.log)")
+      #expect(try await resume.wait().isSuccess)
+      try await cluster.awaitLog(of: "n1", saying: "asked to resume")
+      #expect(try cluster.daemon("n1").log.ranges(of: "asked to resume").count > 1)
+
+      try cluster["n2"].perform("touch /run/broken; rm /run/hold")
+      #expect(try cluster["n1"].ask("/v1/drain?first_request=\(UInt64.max)", method: "POST").status == 422)
     }
   }
 
@@ -140,7 +161,9 @@ struct NewEvidenceTests {
     file.routers.append(.init(name: "db", vrid: 13, addresses: ["10.0.10.40/24"], more: ["verify: {tcp: 80}"]))
     try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in
       func waitFor(_ states: [AddressSummary.State]) async throws {
-        try await cluster.wait(until: "n1 sees \(states)") { try cluster.status("n1").summary.addresses.map(\.state) == states }
+        try await cluster.wait(until: "n1 sees \(states)") {
+          try cluster.status("n1").summary.addresses.map(\.state) == states
+        }
       }
       try cluster.command("wait", "--timeout", "30s", on: "n1")
       try cluster.command("drain", on: "n1")
