@@ -62,7 +62,7 @@ struct ApplyTests {
     }
   }
 
-  @Test("Nothing changes without consent, the holder changes last, and a second run changes nothing")
+  @Test("Nothing changes without consent, the holder changes last, a second run changes nothing, and `.previous` undoes it")
   func consent() async throws {
     try await withCluster { cluster in
       let unasked = try apply(in: cluster)
@@ -81,13 +81,18 @@ struct ApplyTests {
       let first = try apply("--yes", in: cluster)
       #expect(first.output.contains("its present file differs from that of n1 and n2, and is kept as"), "\(first)")
       #expect(
-        try cluster["n3"].shell("stat --format %a \(Self.path).previous; cat \(Self.path).previous") == "640\n" + hotfix
+        try cluster["n3"].shell("stat --format %a:%g \(Self.path).previous; cat \(Self.path).previous") == "600:0\n" + hotfix
       )
       #expect(try cluster["n1"].shell("cat \(Self.path).previous") == Self.old)
       #expect(first.status.isSuccess && first.output.contains("n3: applied\nn2: applied\nn1: applied\n"), "\(first)")
       try expect(Self.new, in: cluster)
       let second = try apply("--yes", in: cluster)
       #expect(second.status.isSuccess && !second.output.contains("applied"), "\(second)")
+
+      let undo = try start(["--yes"], file: Self.path + ".previous", on: cluster["n2"]).result()
+      #expect(undo.status.isSuccess, "\(undo)")
+      try expect(Self.old, in: cluster)
+      #expect(try cluster["n2"].shell("cat \(Self.path).previous") == Self.new)
     }
   }
 
@@ -107,6 +112,18 @@ struct ApplyTests {
       }
       try cluster["n2"].perform("rm /run/hold")
       try expect(Self.old, in: cluster)
+    }
+  }
+
+  @Test("An undo that fails loses neither file")
+  func failedUndo() async throws {
+    try await withCluster { cluster in
+      let run = try await startHeldRun(at: "n1", file: Self.path + ".previous", in: cluster)
+      run.send(SIGTERM)
+      #expect(run.result().status == .exited(1))
+      try cluster["n1"].perform("rm /run/hold")
+      try expect(Self.old, in: cluster)
+      #expect(try cluster["n2"].shell("cat \(Self.path).previous") == Self.holding)
     }
   }
 

@@ -39,9 +39,8 @@ struct ApplyCommand: ParsableCommand {
   @OptionGroup var options: ApplyOptions
 
   func validate() throws {
-    guard
-      !["staged", "previous", "replaced", "applying"].map({ "\(options.path).\($0)" }).contains(file.resolvingLinks)
-    else {
+    let scratchFiles: [String] = ["staged", "replaced", "applying"].map { "\(options.path).\($0)" }
+    guard !scratchFiles.contains(file.resolvingLinks) else {
       throw ValidationError("\(file): apply overwrites this file (apply a copy of it)")
     }
   }

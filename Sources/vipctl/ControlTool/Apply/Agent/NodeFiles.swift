@@ -125,9 +125,16 @@ final class NodeFiles {
     hasAddedKey = false
   }
 
-  /// - Parameter keepingOriginal: whether the old file differs. It stays as `.previous`, with its owner and its mode.
+  /// - Parameter keepingOriginal: whether the old file differs. It stays as `.previous`, which only root may read, because
+  ///   the change may have moved a secret out of the file.
   func commit(keepingOriginal: Bool) {
-    _ = keepingOriginal ? rename(savedPath, target + ".previous") : unlink(savedPath)
+    if keepingOriginal {
+      lchown(savedPath, 0, 0)
+      chmod(savedPath, 0o600)
+      rename(savedPath, target + ".previous")
+    } else {
+      unlink(savedPath)
+    }
     isReplaced = false
     hasAddedKey = false
   }
