@@ -1,5 +1,6 @@
 import CLinux
 import Glibc
+import HostTools
 import SystemPackage
 import TextOutput
 
@@ -13,6 +14,14 @@ struct ApplyConsole: Sendable {
 
   func say(_ text: String, terminator: String = "\n") {
     _ = try? FileDescriptor.standardOutput.writeAll((printableLines(text).joined(separator: "\n") + terminator).utf8)
+  }
+
+  /// Shows nothing in a pipe or a file, because the lines can hold secrets.
+  func showDifference(from old: FileVersion, to new: [UInt8], named newName: String) {
+    guard Terminal.isTerminal else { return }
+    let oldName: String = "the file on \(old.nodes.inWords)"
+    guard let contents = old.contents else { return say("\(oldName) is not shown, because others than root can change it") }
+    say(FileDiff(from: contents, to: new).text(oldName: oldName, newName: newName))
   }
 
   var isInterrupted: Bool { LineChannel.wait(for: POLLIN, on: [signals], until: .now) }

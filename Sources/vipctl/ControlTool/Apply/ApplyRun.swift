@@ -66,16 +66,18 @@ struct ApplyRun {
     }
   }
 
-  func carryOut(asks: Bool) throws {
-    let changing: [String] = nodes.filter(\.needsChange).map(\.name)
-    if !changing.isEmpty {
-      guard
-        try !asks || fleet.confirms("Apply it to \(changing.inWords)\(changing.count > 1 ? ", in this order" : "")?")
-      else {
-        throw CommandFailure("no node was changed")
-      }
-      try rollOut()
+  /// Shows the lines that would change, and returns the question to ask; nil if no node would change.
+  func review() -> String? {
+    let changing: [ApplyNode] = nodes.filter(\.needsChange)
+    guard !changing.isEmpty else { return nil }
+    for version in FileVersion.all(on: changing.map { ($0.name, $0.before) }) where version.digest != digest {
+      fleet.console.showDifference(from: version, to: contents, named: "the new file")
     }
+    return "Apply it to \(changing.map(\.name).inWords)\(changing.count > 1 ? ", in this order" : "")"
+  }
+
+  func carryOut() throws {
+    if nodes.contains(where: \.needsChange) { try rollOut() }
     reportSuccess()
   }
 

@@ -13,7 +13,7 @@ struct ApplyCommand: ParsableCommand {
     commandName: "apply",
     abstract: "Try a cluster file on all nodes, and install it on one at a time.",
     discussion: """
-      Run it on a node, or on any host with vipctl. It shows each node's plan, asks, and reloads the holders last. If a \
+      Run it on a node, or on any host with vipctl. It shows each node's plan and the changed lines, asks, and reloads the holders last. If a \
       node fails, an address stops working, or you interrupt it, it restores the old files, and says what each node \
       has. A node that loses the connection restores its file by itself. A node without a cluster key gets the cluster's. \
       It never starts, stops, or restarts vipd, but tells you where that is left to do.
@@ -30,7 +30,7 @@ struct ApplyCommand: ParsableCommand {
   @Argument(help: "The new cluster file.", completion: .file(extensions: ["yaml", "yml"]))
   var file: String
 
-  @Flag(help: "Do not ask.")
+  @Flag(help: "Do not ask, and do not show the lines.")
   var yes: Bool = false
 
   @Flag(help: "Only show the plan.")
@@ -58,6 +58,10 @@ struct ApplyCommand: ParsableCommand {
     defer { fleet.finish() }
     var run = try ApplyRun(contents, file: cluster, options, through: fleet)
     try run.plan(draft: file)
-    if !dryRun { try run.carryOut(asks: !yes) }
+    guard !dryRun else { return }
+    if !yes, let question = run.review(), try !fleet.confirms("\(question)?") {
+      throw CommandFailure("no node was changed")
+    }
+    try run.carryOut()
   }
 }

@@ -68,7 +68,7 @@ struct EditCommand: ParsableCommand {
     let name: String =
       node.map { "\($0) (\(addresses.prefix(4).map(\.description).joined(separator: ", ")))" } ?? "this host"
     if let refusal = try fleet.becomeRoot([(name, link)])[name] { throw refusal }
-    try fleet.open(options.path, through: link)
+    _ = try fleet.open(options.path, through: link)
     return try fleet.contents(from: link, for: .readFile)
   }
 
@@ -87,7 +87,8 @@ struct EditCommand: ParsableCommand {
         let changed: [String] = run.nodesWithFileChanged(since: original, .now - begin)
         guard changed.isEmpty else { throw Conflict(nodes: changed) }
         try run.plan(draft: nil)
-        return try run.carryOut(asks: true)
+        if let question = run.review(), try !fleet.confirms("\(question)?") { throw CommandFailure("no node was changed") }
+        return try run.carryOut()
       } catch  where error is InvalidClusterFile || error is ApplyRun.Refusal {
         fleet.finish()
         fleet.console.say("\(error)")

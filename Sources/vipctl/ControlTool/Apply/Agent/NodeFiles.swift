@@ -60,11 +60,11 @@ final class NodeFiles {
     }
   }
 
-  /// The time since the file was last written or replaced; nil if there is none.
+  /// The time since the file was last modified; nil if there is none.
   var age: Duration? {
     var status = stat()
     guard stat(path, &status) == 0 else { return nil }
-    return .wallClock - .seconds(status.st_ctim.tv_sec) - .nanoseconds(status.st_ctim.tv_nsec)
+    return .wallClock - .seconds(status.st_mtim.tv_sec) - .nanoseconds(status.st_mtim.tv_nsec)
   }
 
   /// Writes the copy that vipd tries. It has the cluster file's owner, and only vipd's processes can read it besides.

@@ -138,12 +138,13 @@ final class Fleet {
     try ask([(link, request)], within: limit)[0].get()
   }
 
-  /// Takes a node's lock.
-  @discardableResult
+  /// Takes a node's lock, and returns what the node has.
   func open(_ path: String, through link: AgentLink) throws -> HostState {
-    guard case .host(let host) = try ask(link, to: .open(path: path, revision: ApplyProtocol.revision)) else {
+    guard case .host(var host) = try ask(link, to: .open(path: path, revision: ApplyProtocol.revision)) else {
       throw CommandFailure.unexpectedResponse
     }
+    // The agent refuses to send a file that others than root can have written.
+    if host.digest != nil, host.file == nil { host.invalidFile = try? contents(from: link, for: .readFile) }
     return host
   }
 

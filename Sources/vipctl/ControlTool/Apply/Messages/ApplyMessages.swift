@@ -79,10 +79,12 @@ struct Greeting: Codable, Sendable {
 struct HostState: Codable, Sendable {
   /// The digest of the cluster file on disk; nil if there is none.
   var digest: String?
-  /// For how long that file has been unchanged.
+  /// The time since that file's contents were modified. A rollback and a chmod leave it alone.
   var fileAge: Duration?
   /// The file itself, if it is valid, and only root can have written it. Only the response to `open` has it.
   var file: [UInt8]?
+  /// The file if it is invalid, and only root can have written it. The admin's vipctl fetches that with `readFile`.
+  var invalidFile: [UInt8]?
   /// The cluster of that file, whoever has written it.
   var membership: Membership?
   /// The fingerprint of the key file; empty if that is damaged, and nil if there is none.
@@ -90,6 +92,8 @@ struct HostState: Codable, Sendable {
   /// Nil if vipd is not running.
   var daemon: DaemonState?
 
+  /// The file, valid or not.
+  var text: [UInt8]? { file ?? invalidFile }
   /// Whether the host has a cluster file, or runs vipd.
   var isSetUp: Bool { digest != nil || daemon != nil }
   var hasKey: Bool { keyFingerprint != nil || daemon?.keyFingerprint != nil }
