@@ -61,11 +61,16 @@ public struct ReloadRequest: Sendable, Hashable {
   public var isRollback: Bool
   /// Whether a dry run accepts a missing cluster key, because that is installed with the file.
   public var expectsKey: Bool
+  /// The admin's login, for the history. It travels in the header ``authorHeader``, and vipd cannot verify it.
+  public var author: String?
+
+  public static let authorHeader: String = "From"
 
   public init(
     isDryRun: Bool = false, isForced: Bool = false, isStaged: Bool = false, isRollback: Bool = false,
-    expectsKey: Bool = false
+    expectsKey: Bool = false, author: String? = nil
   ) {
+    self.author = author
     self.expectsKey = expectsKey
     self.isDryRun = isDryRun
     self.isForced = isForced

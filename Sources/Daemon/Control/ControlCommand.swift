@@ -3,6 +3,7 @@
 import Configuration
 import ControlAPI
 import NetworkTypes
+import TextOutput
 
 /// A command of an admin, as the control server passes it to the daemon.
 public enum ControlCommand: Sendable {
@@ -52,6 +53,7 @@ extension ControlCommand {
   private static let maxDrainSeconds = 365 * 24 * 3600
   /// How many characters of an invalid option an error message repeats.
   private static let maxQuoted = 40
+  private static let maxAuthorLength: Int = 64
 
   /// Parses `for=1800&force=true&wait=true&first_request=1234`. Each option may be missing.
   static func drain(query: Substring) throws(ControlFailure) -> ControlCommand {
@@ -76,8 +78,8 @@ extension ControlCommand {
   }
 
   /// Parses `dry_run=true&force=true&staged=true&rollback=true&expect_key=true`. Each option may be missing.
-  static func reload(query: Substring) throws(ControlFailure) -> ControlCommand {
-    var request = ReloadRequest()
+  static func reload(query: Substring, author: String?) throws(ControlFailure) -> ControlCommand {
+    var request = ReloadRequest(author: author.map { oneLine($0, limit: maxAuthorLength) })
     for option in query.split(separator: "&") {
       switch option {
       case "dry_run=true": request.isDryRun = true

@@ -167,7 +167,9 @@ final class ControlConnection: ChannelInboundHandler {
     case .success(.metrics): sendReadout { .metrics($0.status) }
     case .success(.events): startStream(head)
     case .success(.history): sendReadout { .json(.ok, $0.history.record) }
-    case .success(.reload): perform(query, as: ControlCommand.reload(query:))
+    case .success(.reload):
+      let author: String? = head.headers.first(name: ReloadRequest.authorHeader)
+      perform(query) { query throws(ControlFailure) in try .reload(query: query, author: author) }
     case .success(.recheck): requestRecheck()
     case .success(.resume): perform(query, as: ControlCommand.resume(query:))
     case .success(.move): perform(query, as: ControlCommand.move(query:))

@@ -92,7 +92,7 @@ final class Reloader {
       let message = (plan.changes + plan.checks.map(\.text)).joined(separator: "; ")
       let withheld: [AddressInUse.Finding] = request.isRollback ? findings.filter(\.isOnUnknownHost) : []
       if loaded.digest != accepted.digest {
-        context.reporter.recordFile(historyLines(of: plan, for: loaded), on: plan.node)
+        context.reporter.recordFile(historyLines(of: plan, for: loaded, by: request.author), on: plan.node)
       }
       apply(loaded, withholding: Set(withheld.map(\.address)))
       if !findings.isEmpty { driver.submit(.cede(Set(findings.map(\.address)))) }
@@ -105,10 +105,10 @@ final class Reloader {
     }
   }
 
-  /// The plan without the results of checks, which may quote a program's output.
-  private func historyLines(of plan: ReloadPlan, for loaded: LoadedConfiguration) -> [String] {
-    let force: [String] = plan.refusals.isEmpty ? [] : ["forced"]
-    return force + plan.changes + loaded.cluster.settingChanges(since: accepted.cluster) + plan.moves
+  /// The plan without the results of checks, which may quote a program's output. The other nodes get only its beginning.
+  private func historyLines(of plan: ReloadPlan, for loaded: LoadedConfiguration, by author: String?) -> [String] {
+    let origin: [String] = [author.map { "by \($0)" }, plan.refusals.isEmpty ? nil : "forced"].compactMap(\.self)
+    return origin + plan.changes + loaded.cluster.settingChanges(since: accepted.cluster) + plan.moves
   }
 
   /// Leaves out the addresses that the holder's file lacks, until their first probe.

@@ -39,6 +39,7 @@ struct BootedApplyTests {
       try expect(Self.file(), on: hosts.prefix(2))
       #expect(testbed.holders(of: "10.0.10.40").map(\.name) == ["n1"])
       try admin.must("test", "-L", Self.path)
+      #expect(try hosts[0].must("vipctl", "history").contains("by alice; ingress changed"))
 
       // A node.
       let three = Self.file(nodes: [1, 2, 3])

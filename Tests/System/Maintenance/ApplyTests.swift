@@ -86,6 +86,7 @@ struct ApplyTests {
       #expect(try cluster["n1"].shell("cat \(Self.path).previous") == Self.old)
       #expect(first.status.isSuccess && first.output.contains("n3: applied\nn2: applied\nn1: applied\n"), "\(first)")
       try expect(Self.new, in: cluster)
+      #expect(try cluster.vipctl("history", on: "n1").output.contains("by root; ingress changed"))
       let second = try apply("--yes", in: cluster)
       #expect(second.status.isSuccess && !second.output.contains("applied"), "\(second)")
 
@@ -104,6 +105,7 @@ struct ApplyTests {
       let first = try await startHeldRun(at: "n2", in: cluster)
       let second = try start(["--yes"], file: Self.path, on: cluster["n1"]).result()
       #expect(second.status == .exited(1) && second.output.contains("another `vipctl apply`"), "\(second)")
+      #expect(second.output.contains(/: root has run it on \S+ since \d{4}-\d\d-\d\d \d\d:\d\d UTC/), "\(second)")
       first.send(signal == "KILL" ? SIGKILL : SIGTERM)
       let result = first.result()
       #expect(signal == "KILL" || result.status == .exited(1) && result.output.contains("interrupted"), "\(result)")

@@ -44,7 +44,9 @@ struct ControlClient: Sendable {
   func reload(_ request: ReloadRequest = ReloadRequest()) async throws(ClientFailure) -> ControlConfirmation {
     // Detects a frozen vipd within the normal timeout. Its version may differ, so the status is not decoded.
     _ = try await send("GET", "/v1/status")
-    return try await withLongTimeout.command("reload" + request.query)
+    var headers: [String: String] = [:]
+    headers[ReloadRequest.authorHeader] = request.author.map(printable)
+    return try await withLongTimeout.command("reload" + request.query, headers: headers)
   }
 
   /// - Parameter firstRequest: from the refusal of the drain that this one repeats.
@@ -130,15 +132,20 @@ struct ControlClient: Sendable {
     throw rejection(stream.status, body)
   }
 
-  private func command(_ command: String) async throws(ClientFailure) -> ControlConfirmation {
-    try decode(try await send("POST", "/v1/" + command))
+  private func command(_ command: String, headers: [String: String] = [:]) async throws(ClientFailure)
+    -> ControlConfirmation
+  {
+    try decode(try await send("POST", "/v1/" + command, headers: headers))
   }
 
   /// - Returns: the body of a response with status 200.
-  private func send(_ method: String, _ path: String) async throws(ClientFailure) -> [UInt8] {
+  private func send(_ method: String, _ path: String, headers: [String: String] = [:]) async throws(ClientFailure)
+    -> [UInt8]
+  {
     var request = HTTPRequest(endpoint: endpoint, target: path, bodyLimit: Self.maxResponseBytes)
     request.host = Self.hostHeader
     request.method = method
+    request.headers = headers
     do {
       let response = try await request.ask(within: timeout)
       guard response.status == HTTPStatusCode.ok else { throw rejection(response.status, response.body) }

@@ -47,7 +47,8 @@ struct ReloadCommand: AsyncParsableCommand {
   func run() async throws {
     let confirmation: ControlConfirmation
     do {
-      confirmation = try await daemon.client.reload(ReloadRequest(isDryRun: dryRun, isForced: force, isStaged: staged))
+      confirmation = try await daemon.client.reload(
+        ReloadRequest(isDryRun: dryRun, isForced: force, isStaged: staged, author: Admin.login))
     } catch {
       try show(error)
       throw error

@@ -18,14 +18,16 @@ final class ApplyAgent {
   private(set) var before = HostState()
   private let addresses: Set<IPAddress> = HostInterface.ownAddresses
   private let files: NodeFiles
+  private let login: String
   private let client: ControlClient
   private var change: ApplyRequest.Change?
   /// Whether ``restore()`` has anything to do.
   private var isInstalled: Bool = false
   private var recheck: Duration?
 
-  init(path: String) async throws {
-    files = try NodeFiles(path: path)
+  init(path: String, author: Author?) async throws {
+    login = author?.login ?? Admin.login
+    files = try NodeFiles(path: path, author: author)
     let outcome: ClusterFile.Outcome? = files.original.map { ClusterFile.parse(bytes: $0, fileName: path) }
     // An edit that was never reloaded may name another socket.
     let standard: String = ClusterConfiguration.Control.standardSocket
@@ -153,7 +155,8 @@ final class ApplyAgent {
     isInstalled = true
     if let key { try files.addKey(key) }
     try files.install(change.file)
-    if before.daemon != nil { _ = try await client(for: change).reload(ReloadRequest(isForced: change.isForced)) }
+    guard before.daemon != nil else { return }
+    _ = try await client(for: change).reload(ReloadRequest(isForced: change.isForced, author: login))
   }
 
   /// Restores what vipd ran, and what was on disk. The two differ if the admin has edited the node's file in place.
@@ -182,7 +185,7 @@ final class ApplyAgent {
   }
 
   private func reloadOldFile() async throws {
-    _ = try await client.reload(ReloadRequest(isForced: true, isRollback: true))
+    _ = try await client.reload(ReloadRequest(isForced: true, isRollback: true, author: login))
   }
 }
 

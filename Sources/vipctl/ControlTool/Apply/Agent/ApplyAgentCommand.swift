@@ -64,11 +64,11 @@ struct ApplyAgentCommand: AsyncParsableCommand {
   private func response(to request: ApplyRequest, of agent: inout ApplyAgent?) async -> ApplyResponse {
     do {
       if let agent { return try await agent.perform(request) }
-      guard case .open(let path, let revision) = request else {
+      guard case .open(let path, let revision, let author) = request else {
         return .failure("the first request must take the lock")
       }
       try ApplyProtocol.require(revision)
-      let opened = try await ApplyAgent(path: path)
+      let opened = try await ApplyAgent(path: path, author: author)
       agent = opened
       return .host(opened.before)
     } catch {

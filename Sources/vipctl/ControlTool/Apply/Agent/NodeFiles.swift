@@ -11,15 +11,12 @@ import TextOutput
 ///
 /// The old file stays on disk under another name until the commit, so restoring it needs no free space.
 final class NodeFiles {
-  /// Only root can create or open this file, so no other user can hold the lock.
-  private static let lockPath: String = "/run/vipctl-apply.lock"
-
   let path: String
   /// The contents when the lock was taken; nil if there was no file.
   private(set) var original: [UInt8]?
   /// The file itself, if ``path`` is a symbolic link.
   private let target: String
-  private let lock: CInt
+  private let lock: NodeLock
   private var isReplaced: Bool = false
   private var hasAddedKey: Bool = false
 
@@ -27,27 +24,14 @@ final class NodeFiles {
   private var newPath: String { target + ".applying" }
 
   /// - Throws: If another run has the lock, or if a user other than root could redirect what root writes here.
-  init(path: String) throws {
+  init(path: String, author: Author?) throws {
     let target: String = path.resolvingLinks
     let trusted: [String] = [ClusterFile.stagedPath(for: path)] + (target == path ? [] : [path])
     if let problem = trusted.compactMap({ FileTrust().problem(with: $0) }).first { throw CommandFailure(problem) }
-    let lock: CInt = open(Self.lockPath, O_RDWR | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0o600)
-    guard lock >= 0 else { throw CommandFailure("\(Self.lockPath): \(systemError(errno))") }
-    var status = stat()
-    // A run that has just ended has removed the file that this one has opened.
-    guard flock(lock, LOCK_EX | LOCK_NB) == 0, fstat(lock, &status) == 0, status.st_nlink > 0 else {
-      close(lock)
-      throw CommandFailure("another `vipctl apply` is changing this node (try again when it has ended)")
-    }
+    lock = try NodeLock(for: author)
     self.path = path
     self.target = target
-    self.lock = lock
     original = try read()
-  }
-
-  deinit {
-    unlink(Self.lockPath)
-    close(lock)
   }
 
   /// Nil if there is no file.

@@ -7,6 +7,13 @@ enum Admin {
   /// Nil unless vipctl runs as root through sudo.
   static let sudoUser: Account? = geteuid() == 0 ? Terminal.variable("SUDO_USER").flatMap(Account.init) : nil
 
+  /// The login behind sudo, or else this process's own.
+  static var login: String { sudoUser?.name ?? Account.ownName }
+
+  static var author: Author {
+    Author(login: login, host: oneLine(SmallFile.text("/proc/sys/kernel/hostname") ?? "an unknown host"))
+  }
+
   /// The words that run a program as the admin.
   static func command(_ words: [String]) -> [String] {
     guard let admin = sudoUser else { return words }

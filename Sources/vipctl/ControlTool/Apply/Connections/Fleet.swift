@@ -140,9 +140,8 @@ final class Fleet {
 
   /// Takes a node's lock, and returns what the node has.
   func open(_ path: String, through link: AgentLink) throws -> HostState {
-    guard case .host(var host) = try ask(link, to: .open(path: path, revision: ApplyProtocol.revision)) else {
-      throw CommandFailure.unexpectedResponse
-    }
+    let request: ApplyRequest = .open(path: path, revision: ApplyProtocol.revision, author: Admin.author)
+    guard case .host(var host) = try ask(link, to: request) else { throw CommandFailure.unexpectedResponse }
     // The agent refuses to send a file that others than root can have written.
     if host.digest != nil, host.file == nil { host.invalidFile = try? contents(from: link, for: .readFile) }
     return host

@@ -22,7 +22,7 @@ enum ApplyRequest: Codable, Sendable {
   /// Start an agent with sudo, which takes over the connection.
   case becomeRoot(hasPassword: Bool)
   /// Take the node's lock, and describe the host. This is the first request to root, and comes only once.
-  case open(path: String, revision: Int)
+  case open(path: String, revision: Int, author: Author?)
   /// Send the cluster file, even an invalid one.
   case readFile
   /// Send the cluster key, for a new node.
@@ -52,6 +52,12 @@ enum ApplyRequest: Codable, Sendable {
     /// Whether no node runs vipd, so that none can try the file's addresses.
     var isFirst: Bool
   }
+}
+
+/// Who runs `vipctl apply`, and on which host.
+struct Author: Codable, Sendable {
+  var login: String
+  var host: String
 }
 
 /// What a node's agent answers.
