@@ -355,6 +355,27 @@ struct ApplyTests {
     }
   }
 
+  @Test(
+    "What sudo wants after a right password is not called a rejection",
+    arguments: [
+      (#"printf '\nvipctl-apply-password\n'"#, "asks for a second factor"),
+      ("echo 'sudo: password is expired'; printf 'Current password: '", "sudo: password is expired"),
+      (#"printf 'Sorry, try again.\n\nvipctl-apply-password\n'"#, #""complaint":"Sorry, try again.""#),
+    ])
+  func sudoWantsMore(afterPassword: String, expected: String) async throws {
+    try await Cluster.with(text: Self.old, on: .lan(nodes: 1), services: false, daemons: false) { cluster in
+      let sudo = #"#!/bin/sh\#nexec >&2; printf '\nvipctl-apply-password\n'; \#(afterPassword); exec sleep 600"#
+      try cluster["n1"].install(sudo, as: "bin/sudo")
+      let output = try cluster["n1"].shell(
+        """
+        cp \(Programs.beside("vipctl")) /run/bin/vipctl
+        echo 'vipctl-apply {"becomeRoot":{"hasPassword":true}}' |
+          PATH=/run/bin:$PATH setpriv --reuid=nobody /run/bin/vipctl apply-node
+        """)
+      #expect(output.contains(expected), "\(output)")
+    }
+  }
+
   @Test("A hook that the change breaks causes a rollback, unless the change is forced")
   func brokenHook() async throws {
     try await withCluster { cluster in

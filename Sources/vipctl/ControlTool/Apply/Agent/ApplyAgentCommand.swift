@@ -37,8 +37,8 @@ struct ApplyAgentCommand: AsyncParsableCommand {
   private func serveThroughSudo(_ input: inout LineChannel, signals: CInt) throws {
     while let request = try nextRequest(in: &input, within: Self.maxInitialSilence, signals: signals) {
       guard case .becomeRoot(let hasPassword) = request else { throw CommandFailure("the agent is not root yet") }
-      guard try Sudo.runAgent(hasPassword: hasPassword) == .needsPassword else { return }
-      try respond(.needsPassword)
+      guard case .needsPassword(let complaint) = try Sudo.runAgent(hasPassword: hasPassword) else { return }
+      try respond(.needsPassword(complaint: complaint))
     }
   }
 

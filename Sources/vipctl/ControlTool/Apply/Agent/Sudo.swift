@@ -15,7 +15,8 @@ enum Sudo {
   enum Outcome {
     /// The agent has run as root, and has ended.
     case served
-    case needsPassword
+    /// With sudo's last line if it has rejected a password.
+    case needsPassword(complaint: String?)
   }
 
   static func runAgent(hasPassword: Bool) throws -> Outcome {
@@ -31,23 +32,31 @@ enum Sudo {
     }
 
     var errors = LineChannel(reading: readEnd.rawValue)
-    var lastWords: String = "sudo has failed"
-    var canAnswer: Bool = hasPassword
+    var lastWords: String?
+    var hasAnswered: Bool = false
     while let line = try errors.nextText() {
-      guard line == prompt else {
-        if !line.isEmpty { lastWords = line }
+      guard line.text == prompt || !line.hasEnd else {
+        if !line.text.isEmpty { lastWords = line.text }
         continue
       }
-      guard exchange(&canAnswer, with: false) else {
-        guard kill(sudo.id, SIGKILL) == 0 else {
-          throw CommandFailure("sudo wants a password that vipctl cannot give it")
-        }
-        try sudo.wait()
-        return .needsPassword
+      if line.hasEnd, hasPassword, !hasAnswered {
+        try LineChannel.send(ApplyResponse.awaitsPassword, to: STDOUT_FILENO, by: .now + ApplyAgentCommand.maxSilence)
+        hasAnswered = true
+        lastWords = nil
+        continue
       }
-      try LineChannel.send(ApplyResponse.awaitsPassword, to: STDOUT_FILENO, by: .now + ApplyAgentCommand.maxSilence)
+      guard kill(sudo.id, SIGKILL) == 0 else {
+        throw CommandFailure(lastWords ?? "sudo wants a password that vipctl cannot give it")
+      }
+      try sudo.wait()
+      // Another prompt than vipctl's own, such as that for a new password.
+      guard line.hasEnd else { throw CommandFailure(lastWords ?? line.text) }
+      guard !hasAnswered || lastWords != nil else {
+        throw CommandFailure("after the password, it asks for a second factor, which vipctl cannot give it")
+      }
+      return .needsPassword(complaint: hasAnswered ? lastWords : nil)
     }
-    guard try sudo.wait() == .exited(0) else { throw CommandFailure(lastWords) }
+    guard try sudo.wait() == .exited(0) else { throw CommandFailure(lastWords ?? "sudo has failed") }
     return .served
   }
 }

@@ -67,29 +67,35 @@ final class Fleet {
   private func logIn(on node: String, through link: AgentLink, askingFor hosts: String?) throws {
     let first: String =
       try password ?? console.askInSecret("Your password for sudo on \(hosts ?? "the nodes"):", wait: awaitAnswer)
-    if try accepts(first, on: node, through: link) { return }
+    guard var complaint = try rejection(of: first, on: node, through: link) else { return }
     if password == nil {
       let second: String = try console.askInSecret(
         "sudo on \(node) has rejected the password. Try again:", wait: awaitAnswer)
-      if second != first, try accepts(second, on: node, through: link) { return }
+      if second != first {
+        guard let again = try rejection(of: second, on: node, through: link) else { return }
+        complaint = again
+      }
     }
-    throw CommandFailure("no node was changed, because sudo on \(node) has rejected the password")
+    throw CommandFailure(
+      "no node was changed, because sudo on \(node) has rejected the password\(complaint) "
+        + "(sudo says the same while the account is locked, which `faillock` shows there)")
   }
 
-  private func accepts(_ attempt: String, on node: String, through link: AgentLink) throws -> Bool {
+  /// What sudo has said, as the end of a sentence; nil if it accepts the password.
+  private func rejection(of attempt: String, on node: String, through link: AgentLink) throws -> String? {
     do {
       var response: ApplyResponse = try ask(link, to: .becomeRoot(hasPassword: true))
       if case .awaitsPassword = response {
         try link.send(password: attempt)
         response = try nextResponse(of: link, within: Self.shortLimit)
       }
-      if case .needsPassword = response { return false }
+      if case .needsPassword(let complaint) = response { return complaint.map { ": “\(oneLine($0))”" } ?? "" }
       try record(response, from: link)
     } catch {
       throw CommandFailure("no node was changed, because sudo has failed on \(node): \(error)")
     }
     password = attempt
-    return true
+    return nil
   }
 
   func confirms(_ question: String, byDefault: Bool = false) throws -> Bool {

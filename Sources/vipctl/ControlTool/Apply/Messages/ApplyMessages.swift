@@ -64,8 +64,8 @@ struct Author: Codable, Sendable {
 enum ApplyResponse: Codable, Sendable {
   /// The agent has started. It says so unasked.
   case ready(revision: Int, Greeting)
-  /// sudo wants a password, or another one.
-  case needsPassword
+  /// sudo wants a password, or another one. `complaint` is what it has said about the last one.
+  case needsPassword(complaint: String?)
   /// sudo reads the next line as the password. The response follows.
   case awaitsPassword
   case host(HostState)

@@ -8,6 +8,7 @@ struct LineChannel {
   /// Tells a message from what a login's profile prints.
   private static let prefix: [UInt8] = Array("vipctl-apply ".utf8)
   private static let newline: UInt8 = 10
+  private static let maxPauseInLine: Duration = .seconds(3)
 
   enum Input<Message> {
     case message(Message)
@@ -46,13 +47,18 @@ struct LineChannel {
     return .message(message)
   }
 
-  /// Waits for the next line, however long that takes; nil at the end.
-  mutating func nextText() throws -> String? {
+  /// Waits for the next line, however long that takes, or for a text that stays without an end, as a prompt does. Nil at
+  /// the end of the input.
+  mutating func nextText() throws -> (text: String, hasEnd: Bool)? {
     while true {
       switch try next(ApplyResponse.self) {
-      case .text(let text): return text
-      case .message, .nothing: _ = Self.wait(for: POLLIN, on: [descriptor], until: .now + .seconds(60))
+      case .text(let text): return (text, true)
       case .end: return nil
+      case .message: continue
+      case .nothing:
+        let limit: Duration = buffer.isEmpty ? .seconds(60) : Self.maxPauseInLine
+        let hasMore: Bool = Self.wait(for: POLLIN, on: [descriptor], until: .now + limit)
+        if !hasMore, !buffer.isEmpty { return (String(decoding: exchange(&buffer, with: []), as: UTF8.self), false) }
       }
     }
   }
