@@ -13,7 +13,7 @@ struct Draft {
 
   /// /var/tmp outlasts a reboot.
   init(_ contents: [UInt8]) throws {
-    let parent: String = Terminal.variable("TMPDIR") ?? "/var/tmp"
+    let parent: String = Admin.variableBeforeSudo("TMPDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/var/tmp"
     var template: [CChar] = Array("\(parent)/vipctl-edit.XXXXXX".utf8CString)
     guard mkdtemp(&template) != nil else { throw CommandFailure("\(parent): \(systemError(errno))") }
     directory = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
@@ -32,12 +32,10 @@ struct Draft {
 
   func contents() throws -> [UInt8] { try ClusterFile.bytes(ofFileAt: path) }
 
-  /// Runs the admin's editor. The variable may have options, so a shell reads it, but not the path.
   func edit() throws {
-    let chosen: [String] = ["VISUAL", "EDITOR"].compactMap(Admin.variable).filter { !$0.isEmpty }
-    let editor: String = chosen.first ?? (access("/usr/bin/editor", X_OK) == 0 ? "editor" : "vi")
-    guard try ChildProcess(Admin.command(["/bin/sh", "-c", "\(editor) \"$1\"", "sh", path])).wait() == .exited(0) else {
-      throw CommandFailure("no node was changed, because the editor has failed: \(editor) (see VISUAL and EDITOR)")
+    let editor = Editor()
+    guard try editor.edit(path) else {
+      throw CommandFailure("no node was changed, because the editor has failed: \(editor.command) (see VISUAL and EDITOR)")
     }
   }
 

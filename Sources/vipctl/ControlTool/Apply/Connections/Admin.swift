@@ -29,10 +29,23 @@ enum Admin {
   /// between.
   static func variable(_ name: String) -> String? {
     guard sudoUser != nil else { return Terminal.variable(name) }
+    return environments.lazy.compactMap { value(of: name, in: $0) }.first
+  }
+
+  /// The admin's own value of a variable that sudo replaces.
+  static func variableBeforeSudo(_ name: String) -> String? {
+    environments.first { value(of: "SUDO_USER", in: $0) == nil }.flatMap { value(of: name, in: $0) }
+  }
+
+  /// Those of this process and of its ancestors, as each was started.
+  private static var environments: [[Substring]] {
     let lineage: UnfoldFirstSequence<pid_t> = sequence(first: getpid()) { process in
       SmallFile.text("/proc/\(process)/status")?.firstMatch(of: /\nPPid:\s*([1-9]\d*)/).flatMap { pid_t($0.1) }
     }
-    let variables: [Substring] = lineage.flatMap { SmallFile.text("/proc/\($0)/environ")?.split(separator: "\0") ?? [] }
-    return variables.first { $0.hasPrefix("\(name)=") }.map { String($0.trimmingPrefix("\(name)=")) }
+    return lineage.compactMap { SmallFile.text("/proc/\($0)/environ")?.split(separator: "\0") }
+  }
+
+  private static func value(of name: String, in environment: [Substring]) -> String? {
+    environment.first { $0.hasPrefix("\(name)=") }.map { String($0.trimmingPrefix("\(name)=")) }
   }
 }
