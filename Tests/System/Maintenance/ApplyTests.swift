@@ -62,7 +62,8 @@ struct ApplyTests {
     }
   }
 
-  @Test("Nothing changes without consent, the holder changes last, a second run changes nothing, and `.previous` undoes it")
+  @Test(
+    "Nothing changes without consent, the holder changes last, a second run changes nothing, and `.previous` undoes it")
   func consent() async throws {
     try await withCluster { cluster in
       let unasked = try apply(in: cluster)
@@ -81,7 +82,8 @@ struct ApplyTests {
       let first = try apply("--yes", in: cluster)
       #expect(first.output.contains("its present file differs from that of n1 and n2, and is kept as"), "\(first)")
       #expect(
-        try cluster["n3"].shell("stat --format %a:%g \(Self.path).previous; cat \(Self.path).previous") == "600:0\n" + hotfix
+        try cluster["n3"].shell("stat --format %a:%g \(Self.path).previous; cat \(Self.path).previous") == "600:0\n"
+          + hotfix
       )
       #expect(try cluster["n1"].shell("cat \(Self.path).previous") == Self.old)
       #expect(first.status.isSuccess && first.output.contains("n3: applied\nn2: applied\nn1: applied\n"), "\(first)")
@@ -301,7 +303,10 @@ struct ApplyTests {
   }
 
   /// Runs `vipctl edit n1` on n2's terminal, where each start of the editor runs the next of these shell commands.
-  private func edit(_ edits: [String], answering answers: String, in cluster: Cluster) throws -> CommandResult {
+  ///
+  /// - Parameter job: what a shell with job control runs, with `EDIT` in place of that command.
+  private func edit(_ edits: [String], answering answers: String, job: String = "exec EDIT", in cluster: Cluster) throws -> CommandResult {
+    try cluster["n2"].write("set -m; " + job.replacing("EDIT", with: "vipctl edit n1 --path \(Self.path)"), toRun: "job")
     let cases = edits.enumerated().map { "\($0.offset + 1)) \($0.element) ;;" }.joined(separator: "\n")
     let editor = "echo >>/run/starts; case $(wc -l </run/starts) in\n\(cases)\nesac\n"
     try cluster["n2"].write(editor, toRun: "my editor")
@@ -314,7 +319,7 @@ struct ApplyTests {
         """
         export PATH=/run/remote-shell:\(try Programs.directory()):$PATH TMPDIR=/run/drafts VISUAL='sh "/run/my editor"'
         rm -rf /run/starts $TMPDIR; mkdir $TMPDIR
-        script --quiet --return --command 'vipctl edit n1 --path \(Self.path)' /dev/null </run/answers
+        script --quiet --return --command 'exec bash /run/job' /dev/null </run/answers
         """,
       ])
   }
@@ -327,9 +332,18 @@ struct ApplyTests {
       }
       let script = try cluster.vipctl("edit", on: "n2")
       #expect(script.status == .exited(1) && script.output.contains("use `vipctl apply`"), "\(script)")
-      let unchanged = try edit(["touch \"$1\""], answering: "", in: cluster)
+      let unchanged = try edit(["sleep 2; touch \"$1\""], answering: "", in: cluster)
       #expect(
         try unchanged.status.isSuccess && unchanged.output.contains("unchanged") && drafts() == "", "\(unchanged)")
+
+      let window = try edit(["true"], answering: "", in: cluster)
+      #expect(
+        window.status == .exited(1) && window.output.contains("--wait")
+          && window.output.contains("kept as /run/drafts/"), "\(window)")
+      #expect(try drafts() != "")
+
+      let aside = try edit(["sleep 2; echo later >\"$1.later\""], answering: "", in: cluster)
+      #expect(try aside.output.contains("has left files in") && drafts().hasSuffix("later\n"), "\(aside)")
 
       let abandoned = try edit(["echo typo >>\"$1\""], answering: "n\n", in: cluster)
       #expect(abandoned.status == .exited(1) && abandoned.output.contains("kept as /run/drafts/"), "\(abandoned)")
@@ -352,6 +366,66 @@ struct ApplyTests {
       #expect(corrected.status.isSuccess && corrected.output.contains("10.0.10.19 would replace"), "\(corrected)")
       #expect(try drafts() == "")
       try expect(Self.new, in: cluster)
+    }
+  }
+
+  @Test("An edit through a skipped node starts from the newest file, shows its lines, and catches that node up")
+  func editOnStaleNode() async throws {
+    try await withCluster { cluster in
+      let alert = "alerts: [{run: [/bin/true, oncall]}]\n"
+      try cluster["n2"].write(Self.old + alert, toRun: Self.draft)
+      let skipping = try apply("--yes", "--skip", "n1", in: cluster)
+      #expect(skipping.status.isSuccess && !skipping.output.contains("oncall"), "\(skipping)")
+      try cluster["n1"].perform("chmod 644 \(Self.path)")
+
+      let declined = try edit(["true"], answering: "2\nn\n", in: cluster)
+      #expect(declined.output.contains("1  n2 and n3: modified"), "\(declined)")
+      #expect(declined.status == .exited(1) && declined.output.contains("-" + alert.dropLast()), "\(declined)")
+
+      let caughtUp = try edit(["echo '# mine' >>\"$1\"", "sed -i '$d' \"$1\""], answering: "\ne\ny\n", in: cluster)
+      #expect(caughtUp.status.isSuccess && caughtUp.output.contains("Apply it to n1?"), "\(caughtUp)")
+      try expect(Self.old + alert, in: cluster)
+    }
+  }
+
+  @Test("An invalid file that the editor leaves as it is does not count as a success")
+  func unrepairedFile() async throws {
+    try await withCluster { cluster in
+      try cluster["n1"].perform("echo 'vird: 1' >>\(Self.path)")
+      let run = try edit(["sleep 2"], answering: "n\n", in: cluster)
+      #expect(run.status == .exited(1) && run.output.contains("vird"), "\(run)")
+    }
+  }
+
+  @Test("A dead node is reported before the editor opens, and can still be removed")
+  func editBesideDeadNode() async throws {
+    try await withCluster { cluster in
+      try await cluster.stop("n3")
+      try cluster["n3"].perform("kill $(pgrep -o -x perl)")
+      try await cluster.wait(until: "no node hears n3") {
+        try ["n1", "n2"].allSatisfy { try cluster.status($0).nodes.last?.isAlive == false }
+      }
+      let removal = "sed -i '/name: n3/d' \"$1\""
+      let declined = try edit([removal], answering: "\n", in: cluster)
+      #expect(declined.status == .exited(1) && declined.output.contains("--skip n3"), "\(declined)")
+      #expect(try !cluster["n2"].shell("ls /run").contains("starts"))
+      let removed = try edit([removal], answering: "y\ny\n", in: cluster)
+      #expect(removed.status.isSuccess && removed.output.contains("The file is on n1 and n2."), "\(removed)")
+    }
+  }
+
+  @Test("The keys that send signals belong to the editor, vipctl stops with it, and a hangup waits for its text")
+  func signalsInEditor() async throws {
+    try await withCluster { cluster in
+      let busy = "trap '' INT QUIT; kill -INT 0; kill -QUIT 0; kill -STOP $PPID; echo '# mine' >>\"$1\""
+      let result = try edit([busy], answering: "y\n", job: "EDIT; echo stopped with $?; fg", in: cluster)
+      #expect(result.status.isSuccess && result.output.contains("stopped with \(128 + SIGTSTP)"), "\(result)")
+      try expect(Self.old + "# mine\n", in: cluster)
+
+      _ = try edit(["trap '' HUP; kill -HUP 0; sleep 1; echo unsaved >\"$1.save\""], answering: "", in: cluster)
+      try await cluster.wait(until: "the text is saved") {
+        try cluster["n2"].shell("cat /run/drafts/*/*.save") == "unsaved\n"
+      }
     }
   }
 

@@ -235,7 +235,38 @@ struct ApplyRuleTests {
     let nodes = zip(1..., [first, second]).map { number, digest in
       ApplyNode("n\(number)", before: HostState(digest: digest, fileAge: .seconds(age)), under: file)
     }
-    #expect(nodes.withFileChanged(since: "old", .seconds(60), besides: "new") == changed)
+    #expect(nodes.withFileChanged(since: "old", seen: [:], .seconds(60), besides: "new") == changed)
+  }
+
+  @Test("A node that was reached before the edit counts by its digest, whatever its clock says", arguments: [1, 99])
+  func changeOnSeenNode(age: Int) throws {
+    let file = try Self.file([1, 2])
+    let nodes = zip(1..., ["stale", "restored"]).map { number, digest in
+      ApplyNode("n\(number)", before: HostState(digest: digest, fileAge: .seconds(age)), under: file)
+    }
+    let seen = ["n1": "stale", "n2": "old"]
+    #expect(nodes.withFileChanged(since: "old", seen: seen, .seconds(60), besides: "new") == ["n2"])
+  }
+
+  /// Each word is a node's file on disk, its age, and whether it is in effect (!), only valid (+), invalid (-), or missing.
+  @Test(
+    "An edit starts from the newest file that is in effect or, if none is, from the newest valid one",
+    arguments: [
+      ("a9! b5!", "ba"), ("a9! a9! b5!", "ba"), ("a9! b1+ c0-", "abc"), ("a9+ b5+ c1-", "bac"), ("a9! a1+ b5!", "ba"),
+      ("a9! a2!", "a"), ("a9! .", "a"),
+    ])
+  func newestFile(nodes: String, order: String) {
+    let hosts = nodes.split(separator: " ").enumerated().map { number, word in
+      let letters = word.map(String.init)
+      guard letters.count == 3 else { return (name: "n\(number)", state: HostState()) }
+      var state = Self.host(number, digest: letters[0])
+      state.digest = letters[0]
+      state.fileAge = Int(letters[1]).map { .seconds($0) }
+      state.membership = letters[2] == "-" ? nil : state.daemon?.membership
+      if letters[2] != "!" { state.daemon = nil }
+      return (name: "n\(number)", state: state)
+    }
+    #expect(FileVersion.all(on: hosts).map(\.digest).joined() == order)
   }
 
   @Test("Each side refuses another revision of the messages")

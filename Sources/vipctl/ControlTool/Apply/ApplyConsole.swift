@@ -16,11 +16,15 @@ struct ApplyConsole: Sendable {
     _ = try? FileDescriptor.standardOutput.writeAll((printableLines(text).joined(separator: "\n") + terminator).utf8)
   }
 
+  func say(_ lines: [String], about nodes: [String]) { say((["\(nodes.inWords):"] + lines).joined(separator: "\n  ")) }
+
   /// Shows nothing in a pipe or a file, because the lines can hold secrets.
   func showDifference(from old: FileVersion, to new: [UInt8], named newName: String) {
     guard Terminal.isTerminal else { return }
     let oldName: String = "the file on \(old.nodes.inWords)"
-    guard let contents = old.contents else { return say("\(oldName) is not shown, because others than root can change it") }
+    guard let contents = old.contents else {
+      return say("\(oldName) is not shown, because others than root can change it")
+    }
     say(FileDiff(from: contents, to: new).text(oldName: oldName, newName: newName))
   }
 
@@ -30,14 +34,13 @@ struct ApplyConsole: Sendable {
     if isInterrupted { throw CommandFailure("interrupted; no node was changed") }
   }
 
-  /// Whether the admin answers yes.
+  /// The admin's answer, in lower case and without blanks; nil at the end of the input.
   ///
   /// - Parameter wait: returns when the descriptor is readable.
-  func confirms(_ question: String, byDefault: Bool, wait: (CInt) throws -> Void) throws -> Bool {
-    say("\(question) \(byDefault ? "[Y/n]" : "[y/N]")", terminator: " ")
+  func ask(_ question: String, wait: (CInt) throws -> Void) throws -> String? {
+    say(question, terminator: " ")
     try wait(STDIN_FILENO)
-    guard let answer = readLine()?.lowercased() else { return false }
-    return answer.isEmpty ? byDefault : ["y", "yes"].contains(answer)
+    return readLine()?.lowercased().filter { !$0.isWhitespace }
   }
 
   /// Reads a line from the terminal, without showing it.

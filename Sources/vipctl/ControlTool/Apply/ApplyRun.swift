@@ -41,11 +41,15 @@ struct ApplyRun {
     self.fleet = fleet
     survey = try Survey(for: file, options, through: fleet)
     nodes = survey.nodes.ordered(as: survey.known)
+    guard let name = survey.deniedNode else { return }
+    fleet.console.say(survey.failures[name, default: []], about: [name])
+    throw CommandFailure(
+      "no node was changed, and no other was tried, because the login on \(name) is denied (see above)")
   }
 
-  /// See ``Swift/Array/withFileChanged(since:_:besides:)``.
-  func nodesWithFileChanged(since original: [UInt8], _ time: Duration) -> [String] {
-    nodes.withFileChanged(since: ClusterFile.digest(of: original), time, besides: digest)
+  /// The nodes whose file has changed since an edit began, `time` ago.
+  func nodesWithFileChanged(since base: EditBase, _ time: Duration) -> [String] {
+    nodes.withFileChanged(since: ClusterFile.digest(of: base.contents), seen: base.digests, time, besides: digest)
   }
 
   /// Tries the file on all nodes, and shows the plan.
@@ -59,7 +63,7 @@ struct ApplyRun {
     }
     for lines in sections.map(\.lines).uniqued {
       let names: [String] = sections.filter { $0.lines == lines }.map(\.node)
-      fleet.console.say((["\(names.inWords):"] + lines).joined(separator: "\n  "))
+      fleet.console.say(lines, about: names)
     }
     guard obstacles.isEmpty else {
       throw Refusal(description: "no node was changed, because the trial failed on \(obstacles.inWords) (see above)")
@@ -103,7 +107,7 @@ struct ApplyRun {
   private func absence(of name: String) -> (lines: [String], isObstacle: Bool)? {
     let isMember: Bool = file.nodes.contains { $0.name.rawValue == name }
     if options.skip.contains(name) {
-      return ([isMember ? "skipped (apply the file again later)" : "skipped (disable vipd there)"], false)
+      return ([isMember ? "skipped (run `vipctl edit` when it is back)" : "skipped (disable vipd there)"], false)
     }
     if survey.departed.contains(name) { return (["has joined another cluster, and is left alone"], false) }
     if let node = nodes.first(where: { $0.name == name }) {
@@ -116,7 +120,7 @@ struct ApplyRun {
     if nodes.isAlive(name) || survey.responders.contains(name) { return (lines, true) }
     if isMember, survey.refusers.contains(name) { return (lines, true) }
     if isMember {
-      return (lines + ["if it is down, add `--skip \(name)`, and apply the file again later"], true)
+      return (lines + ["if it is down, add `--skip \(name)`, and run `vipctl edit` when it is back"], true)
     }
     return (["is down, and keeps its old file (disable vipd there when it returns)"] + lines, false)
   }

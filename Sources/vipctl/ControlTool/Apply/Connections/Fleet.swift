@@ -98,8 +98,11 @@ final class Fleet {
     return nil
   }
 
+  func answer(to question: String) throws -> String? { try console.ask(question, wait: awaitAnswer) }
+
   func confirms(_ question: String, byDefault: Bool = false) throws -> Bool {
-    try console.confirms(question, byDefault: byDefault, wait: awaitAnswer)
+    guard let answer = try answer(to: "\(question) \(byDefault ? "[Y/n]" : "[y/N]")") else { return false }
+    return answer.isEmpty ? byDefault : ["y", "yes"].contains(answer)
   }
 
   private func awaitAnswer(on descriptor: CInt) throws {

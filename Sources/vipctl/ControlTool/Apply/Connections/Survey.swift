@@ -19,6 +19,8 @@ struct Survey {
   private(set) var departed: [String] = []
   /// The names of all nodes that a file has, including the skipped ones.
   private(set) var known: [String] = []
+  /// The first node, if it has denied the login. No other one was tried then.
+  private(set) var deniedNode: String?
 
   private let file: ClusterConfiguration
   private let options: ApplyOptions
@@ -37,6 +39,7 @@ struct Survey {
     while !entries.isEmpty {
       var wanted: [Entry] = entries.filter { !options.skip.contains($0.name.rawValue) }
       let first: [Connection] = known.isEmpty ? try reachFirst(of: &wanted) : []
+      guard deniedNode == nil else { return }
       known += entries.map(\.name.rawValue)
       try open(first + reach(wanted))
       let oldFiles: [[UInt8]] = nodes.compactMap(\.before.file).uniqued
@@ -56,10 +59,8 @@ struct Survey {
     guard let index = entries.firstIndex(where: { !isThisHost($0) }) else { return [] }
     let name: String = entries[index].name.rawValue
     let reached: [Connection] = try reach([entries.remove(at: index)])
-    guard reached.isEmpty, hasDeniedLogin else { return reached }
-    fleet.console.say((["\(name):"] + failures[name, default: []]).joined(separator: "\n  "))
-    throw CommandFailure(
-      "no node was changed, and no other was tried, because the login on \(name) is denied (see above)")
+    if reached.isEmpty, hasDeniedLogin { deniedNode = name }
+    return reached
   }
 
   /// Tries each node's name, which the admin's ssh configuration may know, and then its addresses.

@@ -7,13 +7,22 @@ import TextOutput
 
 /// The admin's private copy of a cluster file, in a directory of its own, where the editor keeps its backups too.
 struct Draft {
+  /// An editor that returns sooner has probably only opened a window.
+  private static let minEditingTime: Duration = .seconds(2)
+
   let directory: String
+  /// How long each run of the editor has taken.
+  private var editingTimes: [Duration] = []
+
+  /// Whether the editor has run only once, and has returned sooner than a person can close it.
+  var hasReturnedAtOnce: Bool { editingTimes.count == 1 && editingTimes[0] < Self.minEditingTime }
 
   var path: String { directory + "/vipd.yaml" }
 
   /// /var/tmp outlasts a reboot.
   init(_ contents: [UInt8]) throws {
-    let parent: String = Admin.variableBeforeSudo("TMPDIR").flatMap { $0.isEmpty ? nil : $0 } ?? "/var/tmp"
+    // Under sudo, the admin may not be able to enter root's TMPDIR.
+    let parent: String = (Admin.sudoUser == nil ? Terminal.variable("TMPDIR") : nil) ?? "/var/tmp"
     var template: [CChar] = Array("\(parent)/vipctl-edit.XXXXXX".utf8CString)
     guard mkdtemp(&template) != nil else { throw CommandFailure("\(parent): \(systemError(errno))") }
     directory = String(decoding: template.dropLast().map(UInt8.init(truncatingIfNeeded:)), as: UTF8.self)
@@ -25,25 +34,36 @@ struct Draft {
         throw Errno(rawValue: errno)
       }
     } catch let error as Errno {
-      remove()
+      unlink(path)
+      rmdir(directory)
       throw CommandFailure("\(path): \(systemError(error.rawValue))")
     }
   }
 
   func contents() throws -> [UInt8] { try ClusterFile.bytes(ofFileAt: path) }
 
-  func edit() throws {
+  mutating func edit() throws {
     let editor = Editor()
+    let begin: ContinuousClock.Instant = .now
     guard try editor.edit(path) else {
-      throw CommandFailure("no node was changed, because the editor has failed: \(editor.command) (see VISUAL and EDITOR)")
+      throw CommandFailure(
+        "no node was changed, because the editor has failed: \(editor.command) (see VISUAL and EDITOR)")
     }
+    editingTimes.append(.now - begin)
   }
 
-  /// Returns false if other files remain, such as the unsaved text of an editor that was killed.
-  func removeOnlyCopy() -> Bool {
-    unlink(path)
-    return rmdir(directory) == 0
+  /// Deletes the directory, unless it has text that would be lost. Returns a sentence about what is left.
+  ///
+  /// - Parameter expendable: the contents that the nodes have, or have had.
+  func remove(keepingAllBut expendable: [[UInt8]]) -> String? {
+    let present: [UInt8]? = try? contents()
+    if let present, !expendable.contains(present) { return "Your edit is kept as \(path)." }
+    for name in SmallFile.names(in: directory) {
+      let file: String = "\(directory)/\(name)"
+      let isCopy: Bool = SmallFile.head(file, limit: ClusterFile.maxSize + 1).map(expendable.contains) ?? false
+      let isBackup: Bool = name.hasSuffix("~") && present != nil
+      if isCopy || isBackup { unlink(file) }
+    }
+    return rmdir(directory) == 0 || errno == ENOENT ? nil : "Your editor has left files in \(directory)."
   }
-
-  func remove() { _ = try? ChildProcess(["rm", "-rf", "--", directory]).wait() }
 }

@@ -106,11 +106,19 @@ extension [ApplyNode] {
     return fingerprint != nil && fingerprint != own && !hearsDonor
   }
 
-  /// The nodes whose file has changed since an editor got `original`, `time` ago. If none has it any more, that is all.
-  func withFileChanged(since original: String, _ time: Duration, besides newDigest: String) -> [String] {
+  /// The nodes whose file has changed since an editor got `original`, `time` ago.
+  ///
+  /// - Parameter seen: the digests of the nodes that were reached then. Any other node counts by the age of its file, or
+  ///   if no node has the original any more.
+  func withFileChanged(since original: String, seen: [String: String], _ time: Duration, besides newDigest: String)
+    -> [String]
+  {
     let others: [ApplyNode] = filter { ![nil, original, newDigest].contains($0.before.digest) }
     let isGone: Bool = !contains { $0.before.digest == original }
-    return others.filter { isGone || ($0.before.fileAge ?? time) < time }.map(\.name).sorted()
+    return others.filter { node in
+      guard let earlier = seen[node.name] else { return isGone || (node.before.fileAge ?? time) < time }
+      return node.before.digest != earlier
+    }.map(\.name).sorted()
   }
 
   /// The node whose key file the nodes without a key get: one that runs with the most common key, or else any that has one.
