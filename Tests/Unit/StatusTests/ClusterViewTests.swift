@@ -141,7 +141,7 @@ struct ClusterViewTests {
     Situation(
       testDescription: "the last node has another file", swarm3: report(priority: 100, digest: "b2"),
       problems: [
-        "the configuration of swarm3 differs from that of swarm1 and swarm2 (give all nodes the same cluster file, and run `vipctl reload`)"
+        "the configuration of swarm3 differs from that of swarm1 and swarm2 (`vipctl edit` shows the difference, and gives all nodes the same file)"
       ], level: .warning),
     Situation(
       testDescription: "a new file is being rolled out",

@@ -59,7 +59,7 @@ extension Concern {
       return Words(
         cause: "its cluster file lacks \(address)",
         explanation: "\(node) would drop \(address), because its cluster file lacks it",
-        remedy: "give all nodes the same file with `vipctl apply`",
+        remedy: "`vipctl edit` gives all nodes the same file",
         awaited: "\(node) has the holder's addresses in its file")
     case .unprovenRepair:
       return unreachable(

@@ -264,7 +264,7 @@ struct AddressDiagnosis {
       return Problem(
         .orphanedAddress, severity: wasHeld ? .critical : .warning, virtualRouter: router, address: address.description,
         "no host has \(address): it is in the file of \(member.node), but not in that of the holder \(holder)",
-        advice: "give all nodes the same file, and `vipctl reload`")
+        advice: "`vipctl edit` gives all nodes the same file")
     }
     return nil
   }

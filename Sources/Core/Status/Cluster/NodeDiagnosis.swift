@@ -89,7 +89,7 @@ struct NodeDiagnosis {
     return [
       Problem(
         .differentFiles, "the configuration of \(others.inWords) differs from that of \(majority.inWords)",
-        advice: "give all nodes the same cluster file, and run `vipctl reload`")
+        advice: "`vipctl edit` shows the difference, and gives all nodes the same file")
     ]
   }
 

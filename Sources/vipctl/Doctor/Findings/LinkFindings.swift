@@ -177,7 +177,7 @@ struct LinkFindings: Sendable {
       finding.fix.commands = ["vipctl reload"]
     case .vrid:
       finding.text += ": their cluster files have different VRIDs"
-      finding.fix.advice = "use the same cluster file on all nodes, and run `vipctl reload`"
+      finding.fix.advice = "`vipctl edit` gives all nodes the same file"
       finding.fix.commands = ["grep -n vrid \(context.file.path.shellWord)"]
     case nil where link.to == status.node:
       finding.fix.advice = "as root, and without `--listen 0`, the doctor sees where they are lost"

@@ -228,7 +228,7 @@ struct RiskyHandoverTests {
       try cluster.command("reload", on: "n3")
       try await cluster.awaitStatus(on: "n1", saying: "n2, not ready: its cluster file lacks 10.0.10.40")
       let advice = try cluster.expectRefusals(on: ["n1"], saying: "n2 would drop 10.0.10.40")
-      #expect(advice == [["`vipctl apply`", "`vipctl drain` on n2"], ["`vipctl apply`"]])
+      #expect(advice == [["`vipctl edit`", "`vipctl drain` on n2"], ["`vipctl edit`"]])
       try await cluster.drainSuccessorAndHolder()
       #expect(cluster["n3"].holds("10.0.10.40"))
     }
