@@ -187,11 +187,10 @@ extension AddressWorker {
     var routes: [Uplink: DefaultRoute] = [:]
     for query in routeQueries {
       do throws(HostNetworkFailure) {
-        routes[query.uplink] = .via(
-          interface: try host.interfaceToDistantHosts(query.uplink.family, from: query.source))
+        routes[query.uplink] = .via(try host.nextHopToDistantHosts(query.uplink.family, from: query.source))
       } catch {
         // A blackhole, `unreachable`, and `prohibit` give other errors. An admin has wanted those.
-        routes[query.uplink] = error.code == ENETUNREACH ? .missing : .via(interface: nil)
+        routes[query.uplink] = error.code == ENETUNREACH ? .missing : .via(nil)
       }
     }
     report(.defaultRoutes(routes))

@@ -66,8 +66,8 @@ protocol HostNetwork: AnyObject, Sendable {
   func interfaces() throws(HostNetworkFailure) -> [NetworkInterface]
   /// The number of packets that each interface has received since it exists.
   func receivedPackets() -> [Int: UInt64]
-  /// The index of the interface through which the kernel would send to a distant host. Sends nothing.
-  func interfaceToDistantHosts(_ family: IPFamily, from source: IPAddress?) throws(HostNetworkFailure) -> Int?
+  /// Where the kernel would send a packet for a distant host. Sends nothing.
+  func nextHopToDistantHosts(_ family: IPFamily, from source: IPAddress?) throws(HostNetworkFailure) -> NextHop?
   /// Makes the kernel ask again, with the next packet, for the neighbors that have not answered yet on these
   /// interfaces.
   func forgetUnresolvedNeighbors(on interfaces: Set<Int>)

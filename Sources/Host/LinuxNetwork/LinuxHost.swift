@@ -294,12 +294,10 @@ extension LinuxHost {
   }
 
   /// Asks for the route to a reserved address, which only a default route should cover. RFC 7600 §4.8, RFC 9637
-  public func interfaceToDistantHosts(_ family: IPFamily, from source: IPAddress?) throws(HostNetworkFailure) -> Int? {
+  public func nextHopToDistantHosts(_ family: IPFamily, from source: IPAddress?) throws(HostNetworkFailure) -> NextHop?
+  {
     guard let distant = IPAddress(family == .ipv4 ? "192.0.0.8" : "3fff:fff::8") else { return nil }
-    let interfaces: [UInt32] = try route.dump(RouteRequest.lookUp(distant, from: source)) { message in
-      NetlinkAttribute(RTA_OIF.rawValue, in: message, after: rtmsg.self)?.number(UInt32.self)
-    }
-    return interfaces.first.map(Int.init)
+    return try route.nextHop(to: distant, from: source)
   }
 
   /// The number of packets, except multicast, that each interface has ever received, by the interface's index.

@@ -225,7 +225,7 @@ extension Host {
   func answer(_ queries: [RouteQuery]) -> [Uplink: DefaultRoute] {
     Dictionary(
       uniqueKeysWithValues: queries.map(\.uplink).map {
-        ($0, hasDefaultRoutes ? .via(interface: index(of: $0.interface)) : .missing)
+        ($0, hasDefaultRoutes ? .via(NextHop(interfaceIndex: index(of: $0.interface))) : .missing)
       })
   }
 

@@ -170,7 +170,7 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
 
   func interfaces() -> [NetworkInterface] { state.withLock { $0.interfaces } }
   func receivedPackets() -> [Int: UInt64] { [:] }
-  func interfaceToDistantHosts(_ family: IPFamily, from source: IPAddress?) -> Int? { nil }
+  func nextHopToDistantHosts(_ family: IPFamily, from source: IPAddress?) -> NextHop? { nil }
 
   func drainChanges() -> LinuxHost.Change? {
     var count: eventfd_t = 0

@@ -20,8 +20,8 @@ public struct RouteQuery: Sendable, Hashable {
 
 /// The kernel's answer to a ``RouteQuery``.
 public enum DefaultRoute: Sendable, Hashable {
-  /// The index is nil for a blackhole, and whenever the kernel gives no clear answer.
-  case via(interface: Int?)
+  /// Nil for a blackhole, and whenever the kernel gives no clear answer.
+  case via(NextHop?)
   case missing
 }
 

@@ -9,7 +9,8 @@ import RouterTypes
 
 /// Remembers on which uplinks the host has had a default route of its own since its boot, and which of those are gone.
 ///
-/// A hook or a routing daemon may give only the holder a route. So a route is the host's own once a standby has had it.
+/// A route is the host's own in any role, unless it may follow a virtual address: it is one of vipd's `routes`, its
+/// gateway is only in a virtual address's network, or a holder's hook may have added it.
 public struct DefaultRouteWatch: Sendable {
   private(set) var known: Set<Uplink>
   private(set) var gaps: [Uplink: RouteGap]
@@ -22,7 +23,6 @@ public struct DefaultRouteWatch: Sendable {
   /// No entry while the link is down, so that the route gets the same time to return after it as in any other gap.
   private var missingSince: [Uplink: Instant] = [:]
   private var lastLookup: Instant?
-  private var lastHeld: Instant?
   /// Whether a standby's hooks have ended since the kernel's last answer.
   private var haveHooksEnded: Bool = false
 
@@ -40,19 +40,13 @@ public struct DefaultRouteWatch: Sendable {
     Set(router.inputs.uplinks.map(\.uplink).filter(unrouted.contains).map(\.family))
   }
 
-  /// Notes whether this node holds an address, and returns whether a lookup is due.
-  mutating func tick(_ routers: Routers, on host: HostInterfaces, at now: Instant) -> Bool {
-    noteRole(routers, on: host, at: now)
+  func isLookupDue(at now: Instant) -> Bool {
     guard let lastLookup else { return true }
     return now - lastLookup >= Self.lookupInterval
   }
 
   /// A lookup must follow, which shows whether the hooks have deleted a route.
   mutating func recordEndOfStandbyHooks() { haveHooksEnded = true }
-
-  private mutating func noteRole(_ routers: Routers, on host: HostInterfaces, at now: Instant) {
-    if routers.indices.contains(where: { routers[$0].isActive }) || !host.present.ours.isEmpty { lastHeld = now }
-  }
 
   /// Asks the kernel for the routes. A lost link or address may have taken its route along, so that counts as a gap at once.
   mutating func lookUp(for routers: Routers, on host: HostInterfaces, _ outbox: inout Outbox, at now: Instant) {
@@ -78,8 +72,8 @@ public struct DefaultRouteWatch: Sendable {
   {
     evidenceBegin = lastLookup
     unrouted = Set(routes.filter { $0.value == .missing }.keys)
-    noteRole(routers, on: host, at: now)
-    let isStandby: Bool = lastHeld.map { now - $0 >= PeerTiming.gracePeriod } ?? true
+    let virtual: [InterfaceAddress] = routers.configurations.flatMap(\.addresses).map(\.address)
+    let mayHookAdd: Bool = routers.indices.contains { routers[$0].mayHaveRoutesOfHooks(on: host, at: now) }
     let destinations: [InterfaceAddress] = routers.configurations.flatMap(\.routes).map(\.destination)
     let mayHookDelete: Bool = haveHooksEnded || routers.indices.contains { routers[$0].runsStandbyHooks }
     haveHooksEnded = false
@@ -87,7 +81,7 @@ public struct DefaultRouteWatch: Sendable {
     for (uplink, route) in routes {
       guard let interface = uplink.liveInterface(on: host) else { continue }
       let isManaged: Bool = destinations.contains { $0.family == uplink.family && $0.prefixLength <= 1 }
-      if route == .via(interface: interface.index), isStandby { known.insert(uplink) }
+      if !mayHookAdd, route.leaves(by: interface, evenWithout: virtual) { known.insert(uplink) }
       let isNewLoss: Bool = route == .missing && gaps[uplink] == nil
       let isDeletedByHook: Bool = isNewLoss && mayHookDelete
       if isManaged || isDeletedByHook { known.remove(uplink) }
@@ -114,7 +108,23 @@ extension Uplink {
   }
 }
 
+extension DefaultRoute {
+  /// Whether the route uses this interface, and its gateway does not depend on one of these addresses.
+  fileprivate func leaves(by interface: NetworkInterface, evenWithout virtual: [InterfaceAddress]) -> Bool {
+    guard case .via(let hop?) = self, hop.interfaceIndex == interface.index else { return false }
+    guard let gateway = hop.gateway, !gateway.isLinkLocal else { return true }
+    return interface.hostAddress(covering: gateway) != nil || !virtual.contains { $0.network(contains: gateway) }
+  }
+}
+
 extension RouterController {
+  /// Whether it has hooks, and is the holder, or was so recently that they may not have removed its routes yet.
+  fileprivate func mayHaveRoutesOfHooks(on host: HostInterfaces, at now: Instant) -> Bool {
+    guard configuration.hookTimeout != nil else { return false }
+    let hasJustYielded: Bool = roleHistory.yieldedAt.map { now - $0 < PeerTiming.gracePeriod } ?? false
+    return isActive || hasJustYielded || binding.places.contains(where: host.present.has)
+  }
+
   var runsStandbyHooks: Bool { !isActive && configuration.hookTimeout != nil && hooks.progress?.isRunning != false }
 }
 

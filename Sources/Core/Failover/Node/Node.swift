@@ -536,7 +536,7 @@ public struct Node: Sendable {
     let arePeersNew = persistence.findPlainPeers(among: members, on: host, linkedSince: networks.linkedSince, at: now)
     if networks.needsCounters(at: now) { outbox.add(.kernel(.countTraffic)) }
     if newAddresses.update(routers, on: host, &outbox, at: now) { persistence.remember(newAddresses) }
-    if routes.tick(routers, on: host, at: now) { lookUpRoutes(at: now) }
+    if routes.isLookupDue(at: now) { lookUpRoutes(at: now) }
     if arePeersNew { updateNodeEnvironment(at: now) }
     for index in routers.indices { pass(.tick(members), to: index, at: now) }
   }

@@ -21,13 +21,27 @@ struct UplinkTests {
     }
   }
 
-  @Test("A route that only the holder has had is not missed")
+  @Test("A route that comes after the takeover is watched")
   func routeOfHolder() async throws {
     try await Cluster.with(ClusterFile(more: ["preempt: true"]), on: .lan(nodes: 2)) { cluster in
       try await cluster.holder(is: "n1")
-      try cluster["n1"].perform("ip route add default via 10.0.10.1")
-      try cluster.command("drain", on: "n1")
+      for node in cluster.testbed.nodes { try node.perform("ip route add default via 10.0.10.1") }
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
       try cluster["n1"].perform("ip route del default")
+      try await cluster.awaitStatus(on: "n1", saying: "has lost its IPv4 default route")
+    }
+  }
+
+  @Test(
+    "A holder's route is not missed if a hook may have added it, or if its gateway needs the virtual address",
+    arguments: [("notify: {run: [/bin/true]}", "10.0.10.1"), ("interface: eth0", "198.51.100.1")])
+  func routeThatFollowsAddress(key: String, gateway: String) async throws {
+    let addresses = ["10.0.10.39/24", "{address: 198.51.100.2/29, interface: eth0}"]
+    try await Cluster.with(ClusterFile(addresses: addresses, more: ["preempt: true", key]), on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster["n1"].perform("ip route add default via \(gateway)")
+      try cluster.command("drain", on: "n1")
+      try cluster["n1"].perform("ip route flush default")
       try cluster.command("resume", on: "n1")
       try await cluster.holder(is: "n1")
     }
