@@ -24,6 +24,7 @@ struct Verifier {
   private struct Outcome {
     var attempt = ConnectionAttempt.answered
     var failedAddresses: [IPAddress] = []
+    var timedOut: [IPAddress] = []
     var outageSurvey: OutageSurvey?
   }
 
@@ -45,7 +46,8 @@ struct Verifier {
       if !Task.isCancelled {
         report(
           .attempt(
-            result.attempt, outageSurvey: result.outageSurvey, failedAddresses: result.failedAddresses, begin: begin))
+            result.attempt, outageSurvey: result.outageSurvey, failedAddresses: result.failedAddresses,
+            timedOut: result.timedOut, begin: begin))
       }
       await loop.sleep(until: begin + Self.interval)
     }
@@ -102,17 +104,22 @@ struct Verifier {
       for await (address, result) in group {
         outcome.attempt = max(outcome.attempt, result)
         if result.isFailure { outcome.failedAddresses.append(address) }
+        if result == failure(OutsideProbe.timeout, of: address) { outcome.timedOut.append(address) }
       }
       outcome.failedAddresses.sort()
       return outcome
     }
   }
 
+  private func failure(_ cause: String, of address: IPAddress) -> ConnectionAttempt {
+    let subject: String = probes.count == 1 ? "port \(port)" : "port \(port) of \(address)"
+    return .failed("\(subject) \(cause)")
+  }
+
   private func attempt(_ probe: OutsideProbe) async -> ConnectionAttempt {
     if let obstacle = obstacle(to: probe.address) { return .impossible(obstacle) }
-    if let failure = await probe.failure(within: Self.interval) {
-      let subject = probes.count == 1 ? "port \(port)" : "port \(port) of \(probe.address)"
-      return .failed("\(subject) \(failure)")
+    if let cause = await probe.failure(within: Self.interval) {
+      return failure(cause, of: probe.address)
     }
     // This host may have taken over meanwhile, and answered itself.
     if let obstacle = obstacle(to: probe.address) { return .impossible(obstacle) }

@@ -49,7 +49,9 @@ enum Job: Codable, Sendable {
 
   enum Result: Codable, Sendable {
     case tracker(TrackerReport)
-    case attempt(ConnectionAttempt, outageSurvey: OutageSurvey?, failedAddresses: [IPAddress]?, begin: Instant?)
+    case attempt(
+      ConnectionAttempt, outageSurvey: OutageSurvey?, failedAddresses: [IPAddress]?, timedOut: [IPAddress]? = nil,
+      begin: Instant?)
     case outageSurvey(OutageSurvey)
     /// `begin` is that of the last survey of all nodes.
     case portSurvey(PortSurvey, begin: Instant?)
@@ -68,7 +70,7 @@ enum Job: Codable, Sendable {
     }
 
     private enum AttemptCodingKeys: String, CodingKey {
-      case _0, failedAddresses, begin
+      case _0, failedAddresses, timedOut, begin
       case outageSurvey = "crossCheck"
     }
   }

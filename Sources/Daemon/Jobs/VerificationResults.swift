@@ -79,12 +79,13 @@ final class VerificationResults: Sendable {
       hasLostHelper = true
       result = .attempt(.impossible(cause), outageSurvey: nil, failedAddresses: nil, begin: nil)
     }
-    guard case .attempt(let attempt, let survey, let failedAddresses, let begin) = result else { return }
+    guard case .attempt(let attempt, let survey, let failedAddresses, let timedOut, let begin) = result else { return }
     let change = state.withLock { state -> AttemptLog.Change? in
       guard state.byRouter[name]?.omitted == omitted else { return nil }
       if attempt == .answered, omitted.isEmpty { state.reachedTargets.insert(target) }
       let change: AttemptLog.Change? = state.byRouter[name]?.attempts.record(
-        attempt, outageSurvey: survey, failedAddresses: failedAddresses, at: .now(), wallClock: .wallClock)
+        attempt, outageSurvey: survey, failedAddresses: failedAddresses, timedOut: timedOut ?? [], at: .now(),
+        wallClock: .wallClock)
       let isTolerated: Bool = attempt.isFailure && state.byRouter[name]?.reachability(at: .now()).isFailure == false
       state.byRouter[name]?.attemptBegin = isTolerated ? nil : begin
       state.byRouter[name]?.hasLostHelper = hasLostHelper

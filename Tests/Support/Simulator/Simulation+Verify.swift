@@ -55,7 +55,8 @@ extension Simulation {
     if addresses.contains(where: hosts[node].holds) { attempt = .impossible("it has the address itself") }
     if attempt == .answered { hosts[node].reachedTargets.insert(addresses) }
     let survey = attempt.isFailure ? OutageSurvey(openNodes: surveyPorts(of: log, from: node).openNodes) : nil
-    _ = log.attempts.record(attempt, outageSurvey: survey, failedAddresses: failed, at: now, wallClock: wallClock)
+    _ = log.attempts.record(
+      attempt, outageSurvey: survey, failedAddresses: failed, timedOut: failed, at: now, wallClock: wallClock)
     let isTolerated: Bool = attempt.isFailure && !log.reachability(at: now).isFailure
     log.attemptBegin = isTolerated ? nil : now
   }

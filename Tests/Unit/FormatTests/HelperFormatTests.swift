@@ -71,7 +71,7 @@ struct HelperFormatTests {
     #expect(results[6...8].compactMap(\.hookProgress) == [.done, takeover, warning])
     #expect(results[9].hookProgress?.failure == "POST “127.0.0.1:8081”: HTTP status 500: “broken”")
 
-    guard case .attempt(_, let outageSurvey, let failedAddresses, let attemptBegin) = results[1] else {
+    guard case .attempt(_, let outageSurvey, let failedAddresses, _, let attemptBegin) = results[1] else {
       throw CancellationError()
     }
     #expect(outageSurvey?.openNodes == ["n2", "n3"])

@@ -1,4 +1,5 @@
 import Failover
+import NetworkTypes
 import ProblemTypes
 import Testing
 
@@ -6,20 +7,27 @@ import Testing
 
 /// A holder that loses packets, or whose hook keeps failing.
 struct GrayFailureTests {
+  /// Each letter is an attempt: an answer (.), a timeout of either address (x, y), or an error (e).
   private func percent(after attempts: String) -> Int? {
-    var loss = PacketLoss()
-    for attempt in attempts { loss.record(isAnswered: attempt == ".") }
-    return loss.percent
+    var log = AttemptLog()
+    let now = Instant(sinceBoot: .zero)
+    for attempt in attempts {
+      let timedOut = attempt == "x" ? [ip(39)] : attempt == "y" ? [ip(40)] : []
+      _ = log.record(attempt == "." ? .answered : .failed("it fails"), timedOut: timedOut, at: now, wallClock: .zero)
+    }
+    return log.reachability(at: now).lossPercent
   }
 
   static let lossy = String(repeating: "..x", count: 10)
   static let clean = String(repeating: ".", count: 20)
 
   @Test(
-    "Only many separate failures are a loss, and it outlasts a lucky streak",
+    "Only many separate timeouts of one address are a loss, and it outlasts a lucky streak",
     arguments: [
       (lossy, 30), (lossy + clean, 10), (lossy + clean + "....", nil), (lossy + "xxxxxxxxx", nil),
       (clean + "xxxxxxxx.", nil), ("..x....x....x.....x.....x.....", nil),
+      (lossy.replacing("x", with: "e"), nil), (String(repeating: "..x..y", count: 5), nil),
+      (String(repeating: ".x.y.", count: 6), 20), (lossy + "eeeeeeeee", nil),
     ] as [(String, Int?)])
   func share(attempts: String, expected: Int?) { #expect(percent(after: attempts) == expected) }
 
@@ -44,7 +52,9 @@ struct GrayFailureTests {
     let problem = try #require(page(summary(losses: ["swarm2": 30, "swarm3": 40])))
     #expect(problem.text.hasSuffix("about 30 % of the probes from swarm2 and swarm3 fail"))
     #expect(problem.fix.advice?.contains(/if `ping` .*`vipctl drain`/) == true)
-    #expect(page(summary(losses: ["swarm2": 30]))?.text.hasSuffix("either node may be at fault") == true)
+    let inPair = try #require(page(summary(losses: ["swarm2": 30])))
+    #expect(inPair.text.hasSuffix("either node may be at fault"))
+    #expect(inPair.fix.advice?.contains("the load of both swarm1 and swarm2") == true)
   }
 
   @Test("A lossy standby beside a good one, a drained observer, and the previous holder's loss page nobody")

@@ -46,8 +46,8 @@ struct AddressDiagnosis {
 
   private func failedVerification(of holder: String) -> Problem? {
     guard var problem = location.outsideView?.problem(of: location, on: holder) else { return nil }
-    if location.outsideView?.loss != nil {
-      problem.fix.advice = advice(forLossy: holder)
+    if let loss = location.outsideView?.loss {
+      problem.fix.advice = advice(forLossy: holder, seenBy: loss.observers)
       return problem
     }
     let withheld = withheldDemotion
@@ -83,8 +83,10 @@ struct AddressDiagnosis {
   }
 
   /// An overload looks the same, and would follow the address. So the admin decides.
-  private func advice(forLossy holder: String) -> String {
-    let repair: String = "check the network card, the switch port, and the load of \(holder)"
+  private func advice(forLossy holder: String, seenBy observers: [String]) -> String {
+    // A single observer may lose the packets itself.
+    let suspects: String = observers.count == 1 ? "both \(holder) and \(observers[0])" : holder
+    let repair: String = "check the network card, the switch port, and the load of \(suspects)"
     guard let escape = commands(toLeave: holder) else { return repair }
     return
       "\(repair); if `ping` from a client to \(holder) loses packets too, and \(holder) is not overloaded, \(escape)"

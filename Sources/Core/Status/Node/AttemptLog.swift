@@ -70,12 +70,13 @@ public struct AttemptLog: Sendable {
 
   /// Adds an attempt to the log.
   ///
-  /// - Parameter wallClock: the time since 1970, which dates the beginning of an outage.
+  /// - Parameters:
+  ///   - timedOut: those of the failed addresses that have not responded at all.
+  ///   - wallClock: the time since 1970, which dates the beginning of an outage.
   /// - Returns: What has changed; nil if the result stays the same.
   public mutating func record(
     _ attempt: ConnectionAttempt, outageSurvey: OutageSurvey? = nil, failedAddresses: [IPAddress]? = nil,
-    at now: Instant,
-    wallClock: Duration
+    timedOut: [IPAddress] = [], at now: Instant, wallClock: Duration
   ) -> Change? {
     let oldResult = reachability(at: now).result
     let oldOutage = outage
@@ -87,13 +88,13 @@ public struct AttemptLog: Sendable {
     case .impossible(let reason): forget(because: NodeReport.short(reason))
     case .answered:
       latest.hasSucceeded = true
-      append(isAnswered: true, wallClock: wallClock)
+      append(isAnswered: true, timedOut: [], wallClock: wallClock)
     case .failed(let cause):
       lastFailure = NodeReport.short(cause)
       lastFailedAddresses = failedAddresses
       if failuresInARow == 0 { outageAddresses = [] }
       outageAddresses = Set(outageAddresses).union(failedAddresses ?? []).sorted()
-      append(isAnswered: false, wallClock: wallClock)
+      append(isAnswered: false, timedOut: timedOut, wallClock: wallClock)
     }
     latest.outageSurvey = latest.result == .unreachable ? outageSurvey : nil
     var endedOutage = outage == nil ? oldOutage : nil
@@ -131,10 +132,10 @@ public struct AttemptLog: Sendable {
     latest = Reachability(detail: reason, hasSucceeded: latest.hasSucceeded)
   }
 
-  private mutating func append(isAnswered: Bool, wallClock: Duration) {
+  private mutating func append(isAnswered: Bool, timedOut: [IPAddress], wallClock: Duration) {
     answers = answers.suffix(Self.capacity - 1) + [isAnswered]
     failuresInARow = isAnswered ? 0 : failuresInARow + 1
-    loss.record(isAnswered: isAnswered)
+    loss.record(timedOut: timedOut, failuresInARow: failuresInARow)
     latest.lossPercent = loss.percent
     latest.result = result
     latest.detail = latest.isFailure ? lastFailure : nil

@@ -169,6 +169,9 @@ struct TCPProbe: PortProbe {
 
 /// The HTTP or TCP check of `verify`, which connects to one virtual address as a client does.
 public struct OutsideProbe: Sendable {
+  /// The failure that lost packets cause.
+  public static let timeout: String = "times out"
+
   public let address: IPAddress
   private let endpoint: ServiceEndpoint
   private var http: (check: ClusterConfiguration.HTTPCheck, request: HTTPRequest)?
@@ -190,7 +193,7 @@ public struct OutsideProbe: Sendable {
       return result.verdict == .success ? nil : "returns an unexpected response (\(result.detail))"
     } catch {
       switch error.code {
-      case ETIMEDOUT: return "times out"
+      case ETIMEDOUT: return Self.timeout
       case EHOSTUNREACH: return "cannot be reached"
       case ECONNREFUSED: return "refuses connections"
       default: return "fails (\(oneLine(error.reason)))"
