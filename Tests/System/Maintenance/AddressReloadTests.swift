@@ -32,4 +32,21 @@ struct AddressReloadTests {
       #expect(cluster["n1"].addresses.map(\.address).filter { $0.hasPrefix("10.0.10.") } == ["10.0.10.31"])
     }
   }
+
+  @Test("After a renumbering and a restart, the history shows the address that has moved")
+  func historyAfterRenumbering() async throws {
+    try await Cluster.with(ClusterFile(), on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster.command("drain", "--force", on: "n1")
+      try await cluster.wait(until: "n1 knows the move") {
+        try cluster.vipctl("history", on: "n1").output.contains("n1 → n2")
+      }
+      let renumbered = ClusterFile(addresses: ["10.0.10.40/24"]).text(for: cluster.testbed.layout)
+      try await cluster.stop("n1")
+      try cluster.start("n1", running: .vipd(file: renumbered))
+      try await cluster.awaitStatus(on: "n1", saying: "10.0.10.40")
+      let history = try cluster.vipctl("history", on: "n1").output
+      #expect(history.contains(/10\.0\.10\.39 +n1 → n2/), "\(history)")
+    }
+  }
 }

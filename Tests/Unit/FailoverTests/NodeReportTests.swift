@@ -20,7 +20,9 @@ struct NodeReportTests {
     var moves: [Move] = []
     for case .daemon(.moved(let move)) in directives { moves.append(move) }
     let cause = "\(we) had been stalled for 9 s"
-    #expect(moves == [Move(virtualRouter: "ingress", from: we, to: we, cause: cause, silence: .seconds(9))])
+    let address = node.node.configurations[0].addresses[0].ip
+    #expect(
+      moves == [Move(virtualRouter: "ingress", from: we, to: we, cause: cause, silence: .seconds(9), address: address)])
   }
 
   @Test("A failure that the kernel reports twice is logged once")

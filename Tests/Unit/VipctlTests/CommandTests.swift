@@ -86,11 +86,11 @@ import TextOutput
       }
       let history = ["history", "--timeout", "30s", "--control", daemon.path]
       let all = try await vipctl(history).output
-      #expect(all.contains(/10\.0\.10\.39 +no standby/) && all.contains(/203\.0\.113\.9 +unreachable for 3 s/))
+      #expect(all.contains(/ingress +no standby/) && all.contains(/203\.0\.113\.9 +unreachable for 3 s/))
       for since in ["2020-01-02", "2020-01-03 12:00", "2020-01-03T12:00:00Z"] {
         let run = try await vipctl(history + ["--json", "--since", since])
         #expect(run.output.contains("203.0.113.9") && !run.output.contains("old loss"))
-        #expect(run.errors.contains("10.0.10.39 had already lost its standby"))
+        #expect(run.errors.contains("ingress had already lost its standby"))
       }
       #expect(try await vipctl(history + ["--json", "--since", "12h"]).output == "")
       for wrong in ["12", "2020-02-31", "2020-01-03 1", "yesterday"] {

@@ -1,4 +1,5 @@
 import HTTPClient
+import NetworkTypes
 import ProblemTypes
 import Testing
 import TextOutput
@@ -12,9 +13,10 @@ import TextOutput
   func history() {
     let move = HistoryEntry(
       time: "2026-12-26T03:00:12.000Z", virtualRouter: "ingress", kind: .move(from: "swarm1", to: "swarm2"),
-      cause: "proxy failed on swarm1: web_traefik is not running here: Exited (137)")
+      cause: "proxy failed on swarm1: web_traefik is not running here: Exited (137)",
+      addresses: [IPAddress("10.0.10.39")!])
     let now = (Duration(timestamp: move.time) ?? .zero) + .seconds(385)
-    let page = MovesPage(moves: [move], status: .fine.summarized, now: now).text(width: 80, TextStyle(isColored: false))
+    let page = MovesPage(moves: [move], now: now).text(width: 80, TextStyle(isColored: false))
     #expect(
       page == """
         TIME (UTC)           AGO         ADDRESS     MOVE

@@ -17,6 +17,16 @@ public struct Move: Sendable, Hashable {
   /// How long a second node was Active. Set only in entries about a split brain, in which `from` and `to` are both the
   /// winner.
   public var splitBrain: Duration?
+  /// The address by which the status names the virtual router at this moment.
+  public var address: IPAddress?
+}
+
+extension RouterInputs {
+  fileprivate func move(from: String?, to: String?, cause: String) -> Move {
+    let addresses: [IPAddress] = configuration.addresses.map(\.ip)
+    let address: IPAddress? = addresses.first { !$0.isLinkLocal } ?? addresses.first
+    return Move(virtualRouter: configuration.name, from: from, to: to, cause: cause, address: address)
+  }
 }
 
 /// Writes each move of the addresses into the history, on only one of the nodes.
@@ -88,7 +98,9 @@ struct MoveRecorder: Sendable {
     guard let holder = election.phase.role == .active ? inputs.nodeName : other else { return nil }
     stall = nil
     let cause = "\(inputs.nodeName) had been stalled for \(duration.inWords)"
-    return Move(virtualRouter: inputs.configuration.name, from: holder, to: holder, cause: cause, silence: duration)
+    var entry: Move = inputs.move(from: holder, to: holder, cause: cause)
+    entry.silence = duration
+    return entry
   }
 
   /// Returns the history's entry for a split brain that this node has lost, once the winner's hello shows how long both
@@ -101,8 +113,9 @@ struct MoveRecorder: Sendable {
     let length = end - max(tenure.begin, holder.roleBegin)
     guard length > Timing.maxOverlap else { return nil }
     let cause = "\(holder.node) and \(inputs.nodeName) were both Active for \(length.inWords)"
-    return Move(
-      virtualRouter: inputs.configuration.name, from: holder.node, to: holder.node, cause: cause, splitBrain: length)
+    var entry: Move = inputs.move(from: holder.node, to: holder.node, cause: cause)
+    entry.splitBrain = length
+    return entry
   }
 
   private func moveForTakeover(_ transition: Transition, _ causes: MoveCauses) -> Move? {
@@ -112,7 +125,7 @@ struct MoveRecorder: Sendable {
     else { return nil }
     let inputs = causes.inputs
     let from = transition.reason.otherRouter.map { inputs.name(of: $0.address) }
-    return Move(virtualRouter: inputs.configuration.name, from: from, to: inputs.nodeName, cause: cause)
+    return inputs.move(from: from, to: inputs.nodeName, cause: cause)
   }
 
   private func moveForRelease(_ transition: Transition, _ election: Election, _ causes: MoveCauses, isLeftToLease: Bool)
@@ -120,7 +133,7 @@ struct MoveRecorder: Sendable {
   {
     let inputs = causes.inputs
     func move(to node: String?, because cause: String?) -> Move? {
-      cause.map { Move(virtualRouter: inputs.configuration.name, from: inputs.nodeName, to: node, cause: $0) }
+      cause.map { inputs.move(from: inputs.nodeName, to: node, cause: $0) }
     }
     if let holder = election.holder {
       let node = inputs.name(of: holder.address)

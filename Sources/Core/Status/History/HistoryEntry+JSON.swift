@@ -60,6 +60,7 @@ extension HistoryEntry: Codable {
 
   var fields: Fields {
     var fields = Fields(time: time, virtualRouter: virtualRouter, from: from, to: to, cause: cause)
+    fields.addresses = addresses.isEmpty ? nil : addresses
     switch kind {
     case .move, .transition: break
     case .file(let node): fields.fileOn = node
@@ -69,7 +70,6 @@ extension HistoryEntry: Codable {
     case .outage(let length, let observers):
       fields.outage = Seconds(wrappedValue: length)
       fields.observers = observers
-      fields.addresses = addresses.isEmpty ? nil : addresses
     case .standby(let isReady, _, let names):
       fields.hasStandby = isReady
       fields.virtualRouters = names

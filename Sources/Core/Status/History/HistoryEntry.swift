@@ -15,7 +15,8 @@ public struct HistoryEntry: Sendable, Hashable {
   public var kind: Kind
   /// The cause in words: `proxy failed on web1: connection refused`
   public var cause: String
-  /// The addresses that did not answer during an outage; empty for other kinds, and in entries of version 0.11.
+  /// The addresses that did not answer during an outage. For other kinds, the first one that each virtual router had at
+  /// that time. Empty if the entry does not say.
   public var addresses: [IPAddress] = []
 
   public enum Kind: Sendable, Hashable {
@@ -112,6 +113,7 @@ extension HistoryEntry {
     // Use whole milliseconds, as on the wire, so that this node's entry equals the peers' copies.
     fields.silence = move.silence.flatMap { Seconds(milliseconds: $0.wireMilliseconds) }
     fields.splitBrain = move.splitBrain.flatMap { Seconds(milliseconds: $0.wireMilliseconds) }
+    fields.addresses = move.address.map { [$0] }
     self.init(fields)
   }
 

@@ -94,3 +94,13 @@ public struct HistoryWriter: Sendable {
       cause: "\(local.name) found it on \(holder); the cause is unknown")
   }
 }
+
+extension ClusterSummary {
+  /// The entry with the present address of each of its virtual routers, so that it stays true after a renumbering.
+  func addingAddresses(to entry: HistoryEntry) -> HistoryEntry {
+    var entry: HistoryEntry = entry
+    let names: Set<String> = Set(entry.virtualRouters)
+    entry.addresses = addresses.filter { names.contains($0.virtualRouter) }.compactMap { IPAddress($0.title) }
+    return entry
+  }
+}

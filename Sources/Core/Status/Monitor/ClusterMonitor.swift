@@ -83,7 +83,9 @@ public struct ClusterMonitor: Sendable {
     var entries = historyWriter.newEntries(in: view, at: now, wallClock: wallClock)
     entries += standbys.newEntries(
       for: view.summary.addresses, on: local.name, history: history.standbyChanges, at: now, wallClock: wallClock)
-    for entry in entries where history.add(entry) { directives.append(.record(entry)) }
+    for entry in entries.map(view.summary.addingAddresses) where history.add(entry) {
+      directives.append(.record(entry))
+    }
     let dueAlerts: [Directive] = alerts.dueAlerts(in: view, at: now)
     var message = ReportMessage(local.report, history: history, wallClock: wallClock)
     message = message.adding(fileChanges: history.fileChanges.filter { $0.node == local.name })

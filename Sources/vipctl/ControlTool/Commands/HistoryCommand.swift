@@ -49,7 +49,7 @@ struct HistoryCommand: AsyncParsableCommand {
     } else {
       let entries = record.moves + record.outages + record.standbyChanges + (record.files ?? []).map(HistoryEntry.init)
       let moves = entries.filter { $0.time >= begin }.sorted { $0.time < $1.time }
-      let page = MovesPage(moves: moves.suffix(limit ?? moves.count), status: status, now: .wallClock)
+      let page = MovesPage(moves: moves.suffix(limit ?? moves.count), now: .wallClock)
       Terminal.write(json ? try page.json : page.text(width: Terminal.outputWidth, color.style))
       // Without this, an empty page would suggest that there was a standby all the time.
       let earlier = record.standbyChanges.filter { $0.time < begin }.latestByRouter
@@ -58,7 +58,7 @@ struct HistoryCommand: AsyncParsableCommand {
         Terminal.report("no move, no outage, and no loss of a standby is recorded since then")
       }
       for loss in losses.uniqued {
-        Terminal.report("\(status.title(of: loss)) had already lost its standby at \(loss.time): \(loss.cause)")
+        Terminal.report("\(loss.title) had already lost its standby at \(loss.time): \(loss.cause)")
       }
     }
     // The summary leaves out the clocks of silent nodes, but their entries are still here.

@@ -5,7 +5,6 @@ import TextOutput
 /// file took effect. Pure.
 struct MovesPage {
   let moves: [HistoryEntry]
-  let status: NodeStatus
   /// The time since 1970.
   let now: Duration
 
@@ -37,7 +36,7 @@ struct MovesPage {
   private func cells(of move: HistoryEntry) -> [TextTable.Cell] {
     let age = Duration(timestamp: move.time).map { time in max(now - time, .zero).ageInWords }
     let time = String(move.time.prefix("YYYY-MM-DDThh:mm:ss".count)).replacing("T", with: " ")
-    let title: String = move.fileChange == nil ? status.title(of: move) : "–"
+    let title: String = move.fileChange == nil ? move.title : "–"
     return [.init(time, .dim), .init(age ?? "–"), .init(title), event(of: move)]
   }
 

@@ -105,7 +105,7 @@ struct OverviewPage {
     let age = (Duration.wallClock - time).ageInWords
     let places = "\(move.from ?? "no node") → \(move.to ?? "no node")"
     return style.paragraph(
-      "last move \(age) ago: \(status.title(of: move)) \(places): \(move.cause)", .dim, width: width)
+      "last move \(age) ago: \(move.title) \(places): \(move.cause)", .dim, width: width)
   }
 
   /// A line for each address, so that a search for it finds everything.
@@ -144,15 +144,6 @@ struct OverviewPage {
 }
 
 extension NodeStatus {
-  /// The addresses that an entry is about. A virtual router that this node does not know appears by its name.
-  func title(of entry: HistoryEntry) -> String {
-    let maxListed = 3
-    let routers = entry.virtualRouters.map { name in summary.addresses.first { $0.virtualRouter == name }?.title ?? name
-    }
-    let titles = entry.addresses.isEmpty ? routers : entry.addresses.map(\.description)
-    return titles.count > maxListed ? "\(titles[0]) and \(titles.count - 1) more" : titles.joined(separator: ", ")
-  }
-
   /// For each virtual router that this node holds: which node is next, and whether it is ready. A line is left out if
   /// another node holds the addresses in the status `after` a drain.
   func successorLines(confirmedBy after: NodeStatus) -> [String] {
@@ -184,5 +175,14 @@ extension Problem.Severity {
     case .warning: .warning
     case .error, .critical: .bad
     }
+  }
+}
+
+extension HistoryEntry {
+  /// The addresses that the entry was about when it was recorded, or else its virtual routers.
+  var title: String {
+    let maxListed = 3
+    let titles = addresses.isEmpty ? virtualRouters : addresses.map(\.description)
+    return titles.count > maxListed ? "\(titles[0]) and \(titles.count - 1) more" : titles.joined(separator: ", ")
   }
 }
