@@ -7,8 +7,8 @@ import TextOutput
 
 /// The ``HistoryLog`` in memory and in a file. Any thread may use it. Another thread writes, because disks may be slow.
 public final class History: Sendable {
-  /// A file with more lines is replaced by the entries that are still kept.
-  private static let maxLines = 3000
+  /// A file with more lines is replaced by the entries that are still kept. The margin makes that rare.
+  private static let maxLines: Int = HistoryLog.capacity * 4 / 3
   /// In bytes.
   private static let typicalLineLength = 256
   private static let newline = UInt8(ascii: "\n")

@@ -241,14 +241,42 @@ struct HookTests {
     }
     let history = try open()
     history.add(HistoryEntry(Move(virtualRouter: "ingress", from: nil, to: "n1", cause: "why"), at: .wallClock))
-    for number in 1...3500 { history.add(HistoryEntry(ControlEvent(kind: .transition, message: "\(number)"))) }
+    for number in 1...4500 { history.add(HistoryEntry(ControlEvent(kind: .transition, message: "\(number)"))) }
     #expect(history.log.transitions.count == 1000)
-    #expect(history.log.transitions.first?.message == "2501" && history.log.transitions.last?.message == "3500")
+    #expect(history.log.transitions.first?.message == "3501" && history.log.transitions.last?.message == "4500")
     WorkerThread.writer.flush()
     let size = try #require(SmallFile.text("\(directory)/history.jsonl")).utf8.count
     #expect(size < 2000 * 100, "the file does not grow without a limit")
     #expect(try open().log.transitions == history.log.transitions, "another daemon loads the same history")
     #expect(try open().log.moves.map(\.cause) == ["why"], "transitions do not displace moves")
+  }
+
+  @Test("A history whose groups are all full still appends its entries")
+  func fullHistory() throws {
+    var template = Array("/tmp/vipd-history-XXXXXX".utf8CString)
+    let directory = String(cString: try #require(mkdtemp(&template)))
+    defer {
+      unlink("\(directory)/history.jsonl")
+      rmdir(directory)
+    }
+    let history = History(try PersistentFile("history.jsonl", beside: "\(directory)/vipd.sock", owner: nil))
+    var count = 0
+    func add(_ number: Int, _ kind: (String) -> HistoryEntry.Kind) {
+      for _ in 1...number {
+        count += 1
+        let time = Duration.seconds(count).timestamp()
+        history.add(HistoryEntry(time: time, virtualRouter: "ingress", kind: kind(time), cause: "why"))
+      }
+    }
+    add(1000) { _ in .move(from: "n1", to: "n2") }
+    add(250) { _ in .health(isHealthy: false, holder: "n1") }
+    add(250) { _ in .standby(isReady: false, holder: "n1", virtualRouters: ["ingress"]) }
+    add(250) { _ in .file(node: "n1") }
+    add(250) { .transition(ControlEvent(time: $0, kind: .transition, message: "", node: "n2")) }
+    add(1100) { .transition(ControlEvent(time: $0, kind: .transition, message: "")) }
+    WorkerThread.writer.flush()
+    #expect(history.log.entries.count == HistoryLog.capacity)
+    #expect(SmallFile.text("\(directory)/history.jsonl")?.split(separator: "\n").count == count)
   }
 
   @Test("A state that was written, but not yet shortened, is loaded")

@@ -10,13 +10,16 @@ public struct EarlierTenure: Sendable {
 
 /// A bounded list of the latest history entries, without duplicates.
 public struct HistoryLog: Sendable {
+  /// The number of entries when all groups are full.
+  public static let capacity: Int = Share.allCases.map(\.capacity).reduce(0, +)
+
   /// The oldest entry comes first.
   public private(set) var entries: [HistoryEntry] = []
   private var counts: [Share: Int] = [:]
 
   /// A group of entries with its own size limit, so that a service in a crash loop cannot push the moves out of the
   /// log.
-  fileprivate enum Share {
+  fileprivate enum Share: CaseIterable {
     case moves, outages, standbyChanges, files, ownTransitions, othersTransitions
 
     var capacity: Int { self == .moves || self == .ownTransitions ? 1000 : 250 }
