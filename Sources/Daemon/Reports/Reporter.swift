@@ -88,8 +88,9 @@ final class Reporter {
 
   /// Records that a cluster file has taken effect. The lines must have no secret, because the TCP port shows them.
   func recordFile(_ lines: [String], on node: String) {
-    var event = ControlEvent(
-      kind: .configuration, message: String(lines.joined(separator: "; ").prefix(Self.maxPlanLength)))
+    let plan: String = lines.joined(separator: "; ")
+    let message: String = plan.count > Self.maxPlanLength ? plan.prefix(Self.maxPlanLength - 1) + "…" : plan
+    var event = ControlEvent(kind: .configuration, message: message)
     event.node = node
     history.add(HistoryEntry(event))
     statusChanged()

@@ -44,10 +44,12 @@ extension StringProtocol {
   public func wrapped(to width: Int) -> [String] {
     var lines: [String] = []
     var line = ""
+    var lineWidth = 0
     for word in split(separator: " ") {
       var word = word[...]
-      if !line.isEmpty, line.displayWidth + 1 + word.displayWidth <= width {
+      if !line.isEmpty, lineWidth + 1 + word.displayWidth <= width {
         line += " " + word
+        lineWidth += 1 + word.displayWidth
         continue
       }
       if !line.isEmpty { lines.append(line) }
@@ -56,6 +58,7 @@ extension StringProtocol {
         word = word[cut...]
       }
       line = String(word)
+      lineWidth = word.displayWidth
     }
     // An empty text is one empty line.
     if !line.isEmpty || lines.isEmpty { lines.append(line) }

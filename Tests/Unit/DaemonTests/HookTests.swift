@@ -3,9 +3,9 @@ import ControlAPI
 import Glibc
 import HookScheduling
 import HostTools
+import Logging
 import NetworkTypes
 import RouterTypes
-import Status
 import Synchronization
 import TestTraits
 import Testing
@@ -14,6 +14,7 @@ import VRRP
 
 @testable import Daemon
 @testable import Failover
+@testable import Status
 
 /// Hooks that run for each role, and the history of transitions.
 @Suite("Hooks and history", .usesRealTime)
@@ -249,6 +250,15 @@ struct HookTests {
     #expect(size < 2000 * 100, "the file does not grow without a limit")
     #expect(try open().log.transitions == history.log.transitions, "another daemon loads the same history")
     #expect(try open().log.moves.map(\.cause) == ["why"], "transitions do not displace moves")
+  }
+
+  @Test("A long plan is cut, and ends with an ellipsis", arguments: [2000, 2001])
+  func longPlan(length: Int) throws {
+    let history = History()
+    let reporter = Reporter(logger: Logger(label: "test"), events: EventBroadcaster(), history: history)
+    reporter.recordFile([String(repeating: "a", count: length)], on: "n1")
+    let cause = try #require(history.log.entries.first).cause
+    #expect(cause.count == 2000 && cause.hasSuffix("…") == (length > 2000))
   }
 
   @Test("A history whose groups are all full still appends its entries")

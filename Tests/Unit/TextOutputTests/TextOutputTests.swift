@@ -55,6 +55,12 @@ import TextOutput
     #expect("コ".wrapped(to: 1) == ["コ"])
   }
 
+  @Test("A line for a pipe stays whole, however many words it has")
+  func wrapsLongLine() {
+    let line = Array(repeating: "word", count: 100_000).joined(separator: " ")
+    #expect(line.wrapped(to: .max) == [line])
+  }
+
   @Test("Text that is too wide ends with an ellipsis")
   func truncates() {
     #expect("swarm1".truncated(to: 6) == "swarm1")
