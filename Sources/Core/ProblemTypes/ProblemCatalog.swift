@@ -19,7 +19,7 @@ extension Problem.Kind {
     .stalledTracker, .failedHook, .failedScript, .failedAlert, .notSent, .misplacedAddress, .route, .connections,
     .connectionTracking, .clusterFile, .notReloaded, .unreadableFile, .restartNeeded, .keepalived, .swarm, .oneWay,
     .silentNetwork, .noIPContact, .isolatedPeer, .peerMismatch, .noKey, .exposedSecret, .stateDisk, .portInUse,
-    .withheldFailback, .lostRoute, .refusedAddress,
+    .withheldFailback, .lostRoute, .refusedAddress, .wrongCard,
   ]
 }
 
@@ -230,6 +230,9 @@ extension Problem.Kind {
   /// Like ``noIPContact``, from a node that does exchange UDP with a third one. Only the nodes' reports have this kind.
   public static let isolatedPeer = Self(
     "isolated_peer", headline: { "no IP packets reach \($0.subject ?? $0.node)" }, why: mayBeUnable)
+  /// Like ``noIPContact``, if the packets do reach the standby, but on another interface than that of VRRP.
+  public static let wrongCard = Self(
+    "wrong_card", headline: { "the holder's packets reach \($0.node) on the wrong network card" }, why: mayBeUnable)
   /// Another router's advertisements do not match this node's configuration.
   public static let peerMismatch = Self(
     "peer_mismatch", headline: { "\($0.node) receives advertisements that do not match its cluster file" },

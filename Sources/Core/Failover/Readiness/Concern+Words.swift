@@ -34,9 +34,9 @@ extension Concern {
         "it has lost its default route",
         remedy: "restore it; if it is gone on purpose, run `vipctl resume --force` on \(node)",
         awaited: "\(node) has its default route again")
-    case .noIPContact(let holder, let diagnosis):
+    case .noIPContact(let holder, let diagnosis, let cause):
       return unreachable(
-        "no IP packets pass between it and \(holder)", because: diagnosis, remedy: "repair \(node)",
+        cause ?? "no IP packets pass between it and \(holder)", because: diagnosis, remedy: "repair \(node)",
         awaited: "IP packets pass between \(node) and \(holder)")
     case .mute(let holder):
       return unreachable(

@@ -12,7 +12,8 @@ public enum Concern: Sendable, Hashable, Codable {
   /// The node lacks a default route that it has had, and its counterpart in the move has not lost its own.
   case lostRoute(gap: RouteGap)
   /// No IP packets pass between the node and the holder. `diagnosis` says which of them is likely at fault.
-  case noIPContact(holder: String, diagnosis: String)
+  /// `cause` is set if that is known, and not just the symptom.
+  case noIPContact(holder: String, diagnosis: String, cause: String? = nil)
   /// Only the node's Ethernet frames reach the holder.
   case mute(holder: String)
   /// The node receives nothing from the holder on the addresses' network, although a third node does.

@@ -178,7 +178,7 @@ public struct HandoverGate {
     let hasAlternative: Bool = suggestsDrain && readiness.alternatives.contains { $0 != successor }
     let lastFinding: Concern? = obstacles.last { !$0.isMissingEvidence }
     return obstacles.map { concern in
-      if case .noIPContact(let holder, let diagnosis) = concern, !hasThirdLiveNode {
+      if case .noIPContact(let holder, let diagnosis, _) = concern, !hasThirdLiveNode {
         // Two nodes cannot tell which one is at fault, and a holder that is must be able to leave.
         let advice: String =
           "connect to each node's own address from a client; if only \(successor) answers, "

@@ -78,7 +78,8 @@ struct ConcernFinder {
     guard let holder else { return nil }
     if nodesWithoutNetwork.contains(member.node) { return .silentNetwork(holder: holder) }
     if let missingContact, missingContact.riskyStandbys(among: members).contains(member.node) {
-      return .noIPContact(holder: holder, diagnosis: missingContact.problem.text)
+      let cause: String? = missingContact.wrongCard.map { _ in "the packets of \(holder) reach its other card" }
+      return .noIPContact(holder: holder, diagnosis: missingContact.problem.text, cause: cause)
     }
     let isMute: Bool = members.contains {
       election.holders.contains($0.node) && $0.role.muteStandbys.contains(member.node)

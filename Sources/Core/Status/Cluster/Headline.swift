@@ -26,7 +26,8 @@ struct Headline {
   private var standbyClause: String {
     let exposed = summary.addresses.filter { address in
       // These problems do not change the order of succession, so a ready standby may follow that successor.
-      let lacksIPContact = address.next != nil && summary.problems.contains { $0.kind == .noIPContact }
+      let lacksIPContact =
+        address.next != nil && summary.problems.contains { [.noIPContact, .wrongCard].contains($0.kind) }
       let hasRiskySuccessor = address.isSuccessorClosed || lacksIPContact || !address.readiness.alternatives.isEmpty
       let mayHaveStandby = address.isReady || address.successor.isUnknown || hasRiskySuccessor
       return !address.holders.isEmpty && !mayHaveStandby

@@ -11,6 +11,8 @@ struct MissingIPContact {
   let standbys: [String]
   /// The nodes that are likely at fault, because only the other side exchanges UDP with a third node.
   let suspects: [String]
+  /// The first standby's report that the packets arrive at its other card; nil unless each standby reports that.
+  let wrongCard: Problem?
 
   /// Nil if no node reports such a link.
   ///
@@ -20,6 +22,8 @@ struct MissingIPContact {
     guard !reports.isEmpty, !problems.muteNodes.contains(holder) else { return nil }
     self.holder = holder
     standbys = reports.compactMap(\.subject).uniqued.sorted()
+    let explained: [Problem] = reports.filter { $0.fix.advice != nil }
+    wrongCard = Set(explained.compactMap(\.subject)).count == standbys.count ? explained.first : nil
     let connected = reports.filter { $0.kind == .isolatedPeer }.compactMap(\.node)
     if connected.contains(holder) {
       suspects = standbys.filter { !connected.contains($0) }
@@ -49,6 +53,9 @@ struct MissingIPContact {
   }
 
   var problem: Problem {
+    if let wrongCard {
+      return Problem(.wrongCard, node: wrongCard.subject, wrongCard.text, advice: wrongCard.fix.advice)
+    }
     let ends = "\(holder) and \(standbys.count > 1 ? "the standbys " : "")\(standbys.inWords)"
     let place = suspects.isEmpty ? "on both sides" : "there"
     var problem = Problem(

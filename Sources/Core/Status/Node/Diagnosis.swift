@@ -182,8 +182,28 @@ public struct Diagnosis {
         reachesThirdNode ? .isolatedPeer : .noIPContact, subject: link.to,
         "no IP packets pass from \(link.from) to \(link.to)")
       problem.peer = link.from
+      let cards: [String] = node.routers.flatMap { router in
+        let senders: [Sender] = router.advertiser.senders.filter { router.node(at: $0.address) == link.from }
+        return senders.compactMap { wrongCard(of: $0, for: router) }
+      }
+      // Only a node that knows the cause gives advice.
+      if let card = cards.first {
+        problem.text = "the packets of \(link.from) reach \(link.to) \(card)"
+        problem.fix.advice =
+          "if both cards are in one network, `vipctl doctor` on \(link.to) prints the settings for ARP"
+      }
       return problem
     }
+  }
+
+  /// `on eth1, but vipd uses eth0`; nil unless a sender's last advertisement was discarded for that.
+  private func wrongCard(of sender: Sender, for router: RouterController) -> String? {
+    guard let discarded = sender.discarded, discarded.reason == .vrid, now - discarded.at < Sender.reportTimeout,
+      let expected = router.binding.placement?.vrrpInterfaces[sender.address.family],
+      let card = node.host.interfaces.first(where: { $0.index == discarded.datagram.interfaceIndex }),
+      card.index != expected.index
+    else { return nil }
+    return "on \(card.name), but vipd uses \(expected.name)"
   }
 
   /// A problem for each member that does not receive this node's messages. A member with a different key is left out,
@@ -226,7 +246,9 @@ public struct Diagnosis {
     let mismatches = latest.map { router.mismatches(of: sender.address, $0) } ?? []
     var problems = mismatches.map { messages.text(for: $0, by: sender.address) }
     if let discarded = sender.discarded, now - discarded.at < Sender.reportTimeout {
-      let cause = messages.text(for: discarded.reason, of: discarded.datagram)
+      let cause: String =
+        wrongCard(of: sender, for: router).map { "they arrive \($0)" }
+        ?? messages.text(for: discarded.reason, of: discarded.datagram)
       problems.append("advertisements of \(messages.name(of: sender.address)) are discarded: \(cause)")
     }
     return problems

@@ -32,6 +32,14 @@ public enum RouteLookup: Sendable {
   }
 }
 
+extension NextHop {
+  /// Asks the kernel, on a new netlink socket; nil if it has no route, or cannot be asked.
+  public init?(to destination: IPAddress, from source: IPAddress) {
+    guard let hop = try? NetlinkSocket(queueBytes: 1 << 16).nextHop(to: destination, from: source) else { return nil }
+    self = hop
+  }
+}
+
 extension NetlinkSocket {
   func nextHop(to destination: IPAddress, from source: IPAddress?) throws(HostNetworkFailure) -> NextHop? {
     let hops: [NextHop] = try dump(RouteRequest.lookUp(destination, from: source)) { message in

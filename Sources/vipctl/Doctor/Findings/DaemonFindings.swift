@@ -43,6 +43,7 @@ struct DaemonFindings: Sendable {
     switch problem.kind {
     case .peerMismatch: Self.mismatchKinds.contains(finding.kind)
     case .noIPContact: finding.kind == .firewall
+    case .wrongCard: finding.kind == .arpFilter && !isOnOtherNode(problem)
     case .oneWay where problem.node == nil: [.oneWay, .firewall].contains(finding.kind)
     case .severalHolders: finding.kind == .splitBrain
     case _ where isOnOtherNode(problem): false

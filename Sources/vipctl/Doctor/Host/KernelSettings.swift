@@ -1,5 +1,6 @@
 import Configuration
 import HostTools
+import LinuxNetwork
 import NetworkTypes
 import ProblemTypes
 
@@ -63,22 +64,43 @@ struct KernelSettings {
   /// Whether the other nodes may send to another card than the one on which vipd listens.
   var answersARPOnSeveralCards: Bool { context.vrrpInterfaces.contains { arpFilter($0) != nil } }
 
-  /// By default, Linux answers ARP for each of its addresses on each card.
+  /// By default, Linux answers ARP for each of its addresses on each card. With a filter, only the card with the route to the
+  /// asker does, which may be the wrong one.
   private func arpFilter(_ interface: HostInterface) -> Problem? {
-    let own: [InterfaceAddress] = interface.addresses.filter { $0.family == .ipv4 }
     let others: [HostInterface] = context.interfaces.filter { other in
-      let isInNetwork: Bool = other.addresses.contains { address in own.contains { address.network(contains: $0.ip) } }
-      let isFiltered: Bool = effective("arp_filter", other) == 1 || [1, 2, 8].contains(effective("arp_ignore", other))
-      return other != interface && other.isUp && other.hasCarrier && !other.isLocalOnly && isInNetwork && !isFiltered
+      guard other != interface, other.isUp, other.hasCarrier, !other.isLocalOnly else { return false }
+      return interface.addresses.contains { $0.family == .ipv4 && disturbs(other, arpFor: $0, of: interface) }
     }
     guard !others.isEmpty else { return nil }
+    let names: String = others.map(\.name).joined(separator: ", ")
+    // The filters go first. Otherwise no card might answer.
+    var settings: [(name: String, value: Int)] = []
+    if read("ipv4/conf/all/arp_filter") == 1 { settings.append(("all.arp_filter", 0)) }
+    if read("ipv4/conf/\(interface.name)/arp_filter") == 1 {
+      settings.append(("\(interface.sysctlName).arp_filter", 0))
+    }
+    if isStrict(interface) { settings.append(("\(interface.sysctlName).rp_filter", 2)) }
+    settings += [("all.arp_ignore", 1), ("all.arp_announce", 2)]
     return Problem(
       .arpFilter, .warning, interface.name,
-      seen: "its network is on \(others.map(\.name).joined(separator: ", ")) too, and arp_filter is 0",
-      why: "each card answers ARP for all addresses, so clients and advertisements may arrive on the wrong one",
-      advice: "bond the cards; or set arp_filter, and give \(interface.name) the route with the lowest metric",
-      fix: commands(setting: "net.ipv4.conf.all.arp_filter", to: 1))
+      seen: "its network is on \(names) too, so ARP does not lead reliably to \(interface.name)",
+      why: "clients and advertisements may arrive on the wrong card, or on none",
+      advice: "bond the cards, or let each one answer for its own addresses, and only for those",
+      fix: settings.flatMap { commands(setting: "net.ipv4.conf.\($0.name)", to: $0.value) })
   }
+
+  /// Whether a card in the same network answers ARP for the address of another one, or keeps that from answering.
+  private func disturbs(_ card: HostInterface, arpFor address: InterfaceAddress, of owner: HostInterface) -> Bool {
+    guard card.addresses.contains(where: { address.network(contains: $0.ip) }) else { return false }
+    let asker: IPAddress =
+      context.peers.flatMap(\.addresses).first(where: address.network(contains:)) ?? address.network
+    let hasRoute: Bool = NextHop(to: asker, from: address.ip)?.interfaceIndex == card.index
+    let ignoresOthers: Bool = [1, 2, 8].contains(effective("arp_ignore", card))
+    let answers: Bool = !ignoresOthers && (hasRoute || !filtersARP(card))
+    return answers || (hasRoute && filtersARP(owner))
+  }
+
+  private func filtersARP(_ card: HostInterface) -> Bool { effective("arp_filter", card) == 1 || isStrict(card) }
 
   /// Whether strict reverse path filtering applies to an interface that VRRP uses.
   var hasStrictReversePathFilter: Bool { context.vrrpInterfaces.contains(where: isStrict) }

@@ -37,7 +37,8 @@ struct UplinkTests {
     arguments: [("notify: {run: [/bin/true]}", "10.0.10.1"), ("interface: eth0", "198.51.100.1")])
   func routeThatFollowsAddress(key: String, gateway: String) async throws {
     let addresses = ["10.0.10.39/24", "{address: 198.51.100.2/29, interface: eth0}"]
-    try await Cluster.with(ClusterFile(addresses: addresses, more: ["preempt: true", key]), on: .lan(nodes: 2)) { cluster in
+    try await Cluster.with(ClusterFile(addresses: addresses, more: ["preempt: true", key]), on: .lan(nodes: 2)) {
+      cluster in
       try await cluster.holder(is: "n1")
       try cluster["n1"].perform("ip route add default via \(gateway)")
       try cluster.command("drain", on: "n1")
@@ -47,14 +48,14 @@ struct UplinkTests {
     }
   }
 
-  @Test("The holder announces again when a second card in the network goes down, and the doctor names arp_filter")
+  @Test("The holder announces again when a second card in the network goes down, and the doctor names arp_ignore")
   func twoCards() async throws {
     var layout = TestbedLayout.lan(nodes: 2)
     layout.nodes[0].interfaces.append(.init("eth1", addresses: ["10.0.10.131/24"]))
     try await Cluster.with(ClusterFile(), on: layout) { cluster in
       try await cluster.holder(is: "n1")
       let findings = try cluster.vipctl("doctor", on: "n1").output
-      #expect(findings.contains("arp_filter") && !findings.contains("firewall"), "\(findings)")
+      #expect(findings.contains("arp_ignore=1") && !findings.contains("firewall"), "\(findings)")
 
       // The announcements after a takeover end within 7 s.
       try await Task.sleep(for: .seconds(7))
@@ -68,6 +69,27 @@ struct UplinkTests {
       try await cluster.wait(until: "the client has learned the other card") {
         try client.shell("ip neighbor show \(Cluster.address)").contains(mac(of: "eth0"))
       }
+    }
+  }
+
+  @Test("If only the spare card answers ARP, the status and the doctor name it, and their advice cures that")
+  func spareCardAnswers() async throws {
+    var layout = TestbedLayout.lan(nodes: 2)
+    layout.nodes[1].interfaces.append(.init("eth1", addresses: ["10.0.10.132/24"]))
+    try await Cluster.with(ClusterFile(), on: layout, daemons: false) { cluster in
+      try cluster["n2"].perform("sysctl -qw net.ipv4.conf.all.arp_filter=1")
+      try cluster["n2"].perform("ip address replace 10.0.10.32/24 dev eth0 metric 101")
+      try cluster["n1"].perform("ip neighbor flush all")
+      try cluster.startAll()
+      try await cluster.awaitStatus(on: "n1", saying: "reach n2 on eth1, but vipd uses eth0")
+      let page = try cluster.vipctl("status", on: "n1").output
+      #expect(!page.contains("firewall") && !page.contains("no IP packets"), "\(page)")
+      let findings = try cluster.vipctl("doctor", on: "n2").output
+      #expect(findings.contains("is on eth1 too"), "\(findings)")
+
+      for command in findings.matches(of: /sysctl -w \S+arp_\S+/) { try cluster["n2"].perform(String(command.output)) }
+      try cluster["n1"].perform("ip neighbor flush all")
+      try await cluster.awaitStatus(on: "n1", saying: "OK, ")
     }
   }
 
