@@ -58,6 +58,8 @@ public struct Traffic: Sendable {
 /// Encodes one virtual router's advertisements, and keeps the records of sent and received ones.
 public struct Advertiser: Sendable {
   public private(set) var senders: [Sender] = []
+  /// The last unknown host whose advertisement for other addresses was discarded, although it has this VRID.
+  public private(set) var otherCluster: (datagram: ReceivedDatagram, at: Instant)?
   private var ipv4 = Traffic()
   private var ipv6 = Traffic()
   /// The checksum form for multicast advertisements: the one last received, preferably from a configured peer.
@@ -219,8 +221,21 @@ public struct Advertiser: Sendable {
     at now: Instant
   ) {
     self[datagram.source.family].discarded[reason, default: 0] += 1
-    guard configuration.peer(at: datagram.source) != nil else { return }
+    guard configuration.peer(at: datagram.source) != nil else {
+      if Self.isOfOtherCluster(datagram, than: configuration) { otherCluster = (datagram, now) }
+      return
+    }
     senders[findOrAddSender(at: datagram.source, configuration)].discarded = (reason, datagram, now)
+  }
+
+  private static func isOfOtherCluster(_ datagram: ReceivedDatagram, than configuration: VirtualRouterConfiguration)
+    -> Bool
+  {
+    guard let family = configuration.family(datagram.source.family),
+      let decoded = try? Advertisement.decode(
+        datagram.payload, source: datagram.source, destination: datagram.destination)
+    else { return false }
+    return !family.sharesAddress(with: decoded.advertisement)
   }
 
   /// Causes each sender's next advertisement to be checked for mismatches again, after a reload.

@@ -61,6 +61,7 @@ extension StatusSnapshot {
       strays: strays(statistics),
       addressConflicts: addressConflicts,
       unknownSenders: unknownSenders,
+      foreignSenders: foreignSenders,
       drain: drain,
       clock: statistics.clock,
       freshness: view.freshness(maxRegularAge: maxRegularAge(in: configuration), filesExaminedAt: filesExaminedAt))
@@ -94,6 +95,17 @@ extension StatusSnapshot {
       discarded: counts(node.reception.strays), unexamined: statistics.unexaminedPackets,
       malformedClaims: Dictionary(malformed, uniquingKeysWith: +),
       unsigned: node.members.rejected + statistics.droppedEnvelopes)
+  }
+
+  private var foreignSenders: [ForeignSenderStatus] {
+    routers.compactMap { router in
+      guard let (datagram, time) = router.advertiser.otherCluster else { return nil }
+      // Another network may use the same VRID.
+      let sender: IPAddress = datagram.source
+      guard router.binding.placement?.vrrpInterfaces[sender.family]?.index == datagram.interfaceIndex else { return nil }
+      return ForeignSenderStatus(
+        address: sender.description, virtualRouter: router.configuration.name, lastHeard: now - time)
+    }
   }
 
   private var addressConflicts: [AddressConflictStatus] {

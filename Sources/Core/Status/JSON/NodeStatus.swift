@@ -44,6 +44,8 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var addressConflicts: [AddressConflictStatus] = []
   /// Senders in this node's multicast groups that are not in the cluster file.
   public var unknownSenders: [UnknownSenderStatus] = []
+  /// Hosts whose advertisements were discarded, and have one of this node's VRIDs, but other addresses.
+  public var foreignSenders: [ForeignSenderStatus]?
   /// Set while this node is drained.
   @ExplicitNull public var drain: DrainStatus?
   /// How often and by how much the host's clock was stepped.
@@ -59,6 +61,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
     case timerDelay = "timer_delay"
     case addressConflicts = "address_conflicts"
     case unknownSenders = "unknown_senders"
+    case foreignSenders = "foreign_senders"
   }
 }
 

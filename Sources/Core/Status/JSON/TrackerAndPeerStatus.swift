@@ -118,6 +118,19 @@ public struct UnknownSenderStatus: Codable, Sendable, Hashable {
   }
 }
 
+/// A host of another cluster that uses the VRID of one of this node's virtual routers.
+public struct ForeignSenderStatus: Codable, Sendable, Hashable {
+  public var address: String
+  public var virtualRouter: String
+  @Seconds public var lastHeard: Duration
+
+  enum CodingKeys: String, CodingKey {
+    case address
+    case virtualRouter = "virtual_router"
+    case lastHeard = "last_heard_seconds"
+  }
+}
+
 extension TrackerStatus {
   /// A tracker that has no result yet.
   public init(pending name: String, kind: String, since: Duration) {

@@ -16,6 +16,23 @@ struct DaemonFindings: Sendable {
   /// What vipd does not report as a problem itself.
   var findings: [Problem] { [editedFile, clockStep].compactMap(\.self) + silences }
 
+  /// The other clusters that vipd has heard. keepalived advertises rarely beside a router with another password.
+  ///
+  /// - Parameter known: what the doctor has found by listening.
+  func foreignVRIDs(besides known: [Problem]) -> [Problem] {
+    (status.foreignSenders ?? []).compactMap { sender in
+      let isKnown: Bool = known.contains { $0.kind == .foreignVRID && $0.subject == sender.virtualRouter }
+      guard !isKnown, sender.lastHeard <= maxEventAge else { return nil }
+      return Problem(
+        .foreignVRID, .warning, sender.virtualRouter,
+        seen: "\(sender.address), which is not a node in the file, advertised the same VRID for other addresses "
+          + "\(sender.lastHeard.ageInWords) ago",
+        why: "vipd discards its advertisements, but two clusters with the same VRID can disturb each other",
+        advice: "unless that host has been changed since, set an unused VRID in every node's file",
+        fix: [Problem.showAdvertisements])
+    }
+  }
+
   /// What the doctor finds by listening, where vipd reports a ``Problem/Kind/peerMismatch``.
   private static let mismatchKinds: [Problem.Kind] = [
     .peerInterval, .peerAddresses, .peerVersion, .peerChecksum, .peerUnreadable, .foreignVRID,

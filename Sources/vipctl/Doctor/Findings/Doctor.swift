@@ -84,7 +84,7 @@ public struct Doctor: Sendable {
   /// Adds what the running vipd knows, unless an earlier finding says the same.
   private func addDaemonFindings(to findings: inout [Problem], status: NodeStatus, observations: [Observation]?) async {
     let daemon = DaemonFindings(context: context, status: status, maxEventAge: maxEventAge)
-    findings += daemon.findings
+    findings += daemon.findings + daemon.foreignVRIDs(besides: findings)
     findings += await LinkFindings(context: context, status: status, observations: observations).findings()
     findings += daemon.reported(besides: findings)
   }

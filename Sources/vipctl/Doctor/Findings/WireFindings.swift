@@ -74,7 +74,11 @@ struct WireFindings: Sendable {
       guard let advertisement = observation.advertisement, advertisement.priority != .releasing else { return false }
       let source = observation.packet.source
       let advertised = context.configuration.virtualRouter(advertisedAs: advertisement.vrid, from: source)
-      return advertised == router && router.families.contains(source.family)
+      guard advertised == router, router.families.contains(source.family) else { return false }
+      // Another cluster may only have the same VRID.
+      let isNode: Bool = context.configuration.nodes.contains { $0.addresses.contains(source) }
+      let own: [IPAddress] = router.addresses.map(\.ip).filter { !$0.isLinkLocal }
+      return isNode || own.isEmpty || own.contains(where: advertisement.addresses.contains)
     }
     var periods: [ActivePeriod] = []
     for (source, sent) in Dictionary(grouping: claims, by: \.packet.source) where sent.count > 1 {

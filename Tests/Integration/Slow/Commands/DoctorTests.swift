@@ -561,6 +561,35 @@ struct DoctorTests {
       #expect(elsewhere["cluster_file"][0].text.contains("this host is not one of the cluster's nodes"))
     }
   }
+
+  @Test("A neighbor's keepalived with the same VRID is named, whether or not the doctor hears it")
+  func neighborWithSameVRID() async throws {
+    let file = ClusterFile(more: ["version: 2", "transport: multicast", "password: ours"]).text(for: .lan(nodes: 1))
+    try await Cluster.with(text: file, on: .lan(nodes: 2), daemons: false) { cluster in
+      try cluster.start("n1")
+      try await cluster.wait(until: "n1 holds") { cluster["n1"].holds(Cluster.address) }
+      let neighbor = """
+        vrrp_instance other {
+          interface eth0
+          virtual_router_id 12
+          authentication {
+            auth_type PASS
+            auth_pass theirs
+          }
+          virtual_ipaddress {
+            10.0.10.77/24
+          }
+        }
+
+        """
+      try cluster.start("n2", running: .keepalived { _ in neighbor })
+      try await cluster.awaitLog(of: "n1", saying: "a different password")
+      for listening in ["0", "5s"] {
+        let findings = try cluster.vipctl("doctor", "--listen", listening, on: "n1").output
+        #expect(findings.contains("10.0.10.32, which is not a node") && !findings.contains("both hold"), "\(findings)")
+      }
+    }
+  }
 }
 
 extension TestbedLayout.HostLayout {

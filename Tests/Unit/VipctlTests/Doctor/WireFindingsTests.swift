@@ -10,8 +10,11 @@ import VRRP
 /// What `vipctl doctor` on the node a says about an advertisement of the node b.
 struct WireFindingsTests {
   /// The texts of the findings. The node a has the addresses 10.0.10.31 and 10.0.10.41.
+  ///
+  /// - Parameter stranger: the address that an unknown host advertises at the same time, with the same VRID.
   private func findings(
-    keys: String = "", version: VRRPVersion = .v3, to destination: String = "10.0.10.31", ttl: UInt8 = 255
+    keys: String = "", version: VRRPVersion = .v3, to destination: String = "10.0.10.31", ttl: UInt8 = 255,
+    stranger: String? = nil
   ) throws -> [String] {
     let text = """
       cluster: a
@@ -26,15 +29,29 @@ struct WireFindingsTests {
       interfaces: [HostInterface(link: HostLink(interface: interface, isEnabled: true))])
 
     let router = cluster.virtualRouters[0]
-    let advertisement = Advertisement(
-      version: version, vrid: router.vrid, priority: AdvertisedPriority(fieldValue: 100), interval: router.interval,
-      addresses: [IPAddress("10.0.10.39")!])
-    let sender = IPAddress("10.0.10.32")!
-    let receiver = IPAddress(destination)!
-    let packet = ReceivedDatagram(
-      payload: advertisement.encode(from: sender, to: receiver, checksum: version == .v2 ? .rfc9568 : .pseudoHeader),
-      source: sender, destination: receiver, hopLimit: ttl, interfaceIndex: 2)
-    return WireFindings(context: context, observations: [Observation(packet, at: .zero)]).findings.map(\.text)
+    func observations(of address: String, from source: String) -> [Observation] {
+      let advertisement = Advertisement(
+        version: version, vrid: router.vrid, priority: AdvertisedPriority(fieldValue: 100), interval: router.interval,
+        addresses: [IPAddress(address)!])
+      let sender = IPAddress(source)!
+      let receiver = IPAddress(destination)!
+      let packet = ReceivedDatagram(
+        payload: advertisement.encode(from: sender, to: receiver, checksum: version == .v2 ? .rfc9568 : .pseudoHeader),
+        source: sender, destination: receiver, hopLimit: ttl, interfaceIndex: 2)
+      return (0...3).map { Observation(packet, at: .seconds($0)) }
+    }
+    let foreign = stranger.map { observations(of: $0, from: "10.0.10.99") } ?? []
+    let heard = observations(of: "10.0.10.39", from: "10.0.10.32") + foreign
+    return WireFindings(context: context, observations: heard).findings.map(\.text)
+  }
+
+  @Test(
+    "An unknown host is a second holder only if it advertises the same address",
+    arguments: ["10.0.10.39", "10.0.10.77"])
+  func stranger(address: String) throws {
+    let texts = try findings(stranger: address)
+    #expect(texts.contains { $0.contains("both hold") } == (address == "10.0.10.39"))
+    #expect(texts.last == "10.0.10.99, which is not a node in the file, also advertises VRID 1")
   }
 
   @Test("A matching advertisement is no finding, whichever node it is for", arguments: ["10.0.10.31", "10.0.10.33"])
