@@ -81,7 +81,7 @@ final class Reloader {
     if request.isDryRun { return try await dryRun(request, asking: inquiry) }
     do throws(ControlFailure) {
       let loaded = try await source.load()
-      let (plan, findings) = try await trial(of: loaded, request, asking: inquiry)
+      let (plan, findings, advice) = try await trial(of: loaded, request, asking: inquiry)
       guard plan.verdict != .refused else {
         remember(plan, findings, ofFileOnDisk: loaded.cluster)
         let force: String = routersLeft(under: loaded.cluster).isEmpty ? " (\(Self.forceAdvice))" : ""
@@ -89,7 +89,7 @@ final class Reloader {
         let causes = plan.refusals.joined(separator: "; ")
         throw ControlFailure("\(source.path) is not applied: \(causes); \(cure)", plan: plan)
       }
-      let message = (plan.changes + plan.checks.map(\.text)).joined(separator: "; ")
+      let message = (plan.changes + plan.checks.map(\.text) + advice).joined(separator: "; ")
       let withheld: [AddressInUse.Finding] = request.isRollback ? findings.filter(\.isOnUnknownHost) : []
       if loaded.digest != accepted.digest {
         context.reporter.recordFile(historyLines(of: plan, for: loaded, by: request.author), on: plan.node)
@@ -148,8 +148,10 @@ final class Reloader {
       throw ControlFailure(problems.map(\.sentence).joined(separator: "\n"))
     }
     let loaded = try await source.load(isStaged: request.isStaged)
-    let (plan, findings) = try await trial(of: loaded, request, asking: inquiry)
-    if case .edited(let edit) = onDisk, edit.file == loaded.cluster { remember(plan, findings, ofFileOnDisk: edit.file) }
+    let (plan, findings, _) = try await trial(of: loaded, request, asking: inquiry)
+    if case .edited(let edit) = onDisk, edit.file == loaded.cluster {
+      remember(plan, findings, ofFileOnDisk: edit.file)
+    }
     guard plan.verdict == .unchanged else {
       let isSameFile: Bool = loaded.digest == accepted.digest
       let subject: String = isSameFile && context.withheldAddresses.isEmpty ? "a key or a password" : source.path
@@ -172,14 +174,14 @@ final class Reloader {
   private nonisolated(nonsending) func trial(
     of loaded: LoadedConfiguration, _ request: ReloadRequest, asking inquiry: InquiryDriver
   )
-    async throws(ControlFailure) -> (plan: ReloadPlan, findings: [AddressInUse.Finding])
+    async throws(ControlFailure) -> (plan: ReloadPlan, findings: [AddressInUse.Finding], advice: [String])
   {
     let file = loaded.cluster
     try requireHelpers(for: file)
     try validateAndWidenFilter(file)
     let findings: [AddressInUse.Finding] = await findAddressesInUse(in: file)
     await trackers.checkCandidates(of: file)
-    let isOnPeer: Bool = await inquiry.view().hasPeer(withFile: loaded.digest)
+    let filesOfPeers: [String: String] = await inquiry.view().filesOfPeers
     let departure: String? = try await refusalOfDeparture(under: file, request, asking: inquiry)
     guard !Task.isCancelled else { throw ControlFailure("the reload was interrupted, and has changed nothing") }
     try context.requireRunning()
@@ -200,6 +202,7 @@ final class Reloader {
     plan.checks = checks.map(\.result)
     plan.refusals = findings.map(\.refusal) + checks.filter(\.makesThingsWorse).map(\.result.text)
     // A node that was skipped must be able to catch up.
+    let isOnPeer: Bool = filesOfPeers.values.contains(loaded.digest)
     if !isOnPeer { plan.refusals += file.replacementsOfAddresses(since: accepted.cluster, held: held) }
     plan.refusals += file.addressesOutside(driver.node.host.interfaces, of: context.name, since: accepted.cluster)
     let lossOfKey: String? = request.isDryRun && request.expectsKey ? nil : loaded.lossOfKey(since: accepted)
@@ -208,7 +211,7 @@ final class Reloader {
     plan.warnings = loaded.labeledWarnings
     if loaded.isEquivalent(to: accepted), context.withheldAddresses.isEmpty {
       plan.verdict = .unchanged
-      return (plan, [])
+      return (plan, [], [])
     }
     let moves = forecast.moves(
       under: file.virtualRouters(for: context.name), remaining: file.virtualRouters.map(\.name.rawValue))
@@ -217,7 +220,8 @@ final class Reloader {
     let hasExcusedFailure = plan.refusals.isEmpty && plan.checks.contains { !$0.passes }
     if hasExcusedFailure { plan.refusals = moves.filter(\.isLoss).map(\.description) }
     plan.verdict = plan.refusals.isEmpty || request.isForced ? .accepted : .refused
-    return (plan, findings)
+    let behind: [String] = filesOfPeers.filter { $0.value != loaded.digest }.keys.sorted()
+    return (plan, findings, moves.compactMap { $0.advice(whileFileLacksOn: behind) })
   }
 
   /// The virtual routers that this node holds, and that `file` continues without it, with the nodes that stay in each.

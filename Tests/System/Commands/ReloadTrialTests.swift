@@ -107,7 +107,9 @@ struct ReloadTrialTests {
         let status = try cluster.status(node)
         #expect(status.configuration.rejected == nil && status.trackers.isEmpty)
       }
-      try await cluster.expectMove { try await cluster.reloadAll(by: .command) }
+      let first = try cluster.vipctl("reload", on: "n2").output
+      #expect(first.contains(/stays on n1 until this file is on n1 too .*`vipctl move n2 ingress`/), "\(first)")
+      try await cluster.expectMove { try cluster.command("reload", on: "n1") }
     }
   }
 

@@ -1,6 +1,7 @@
 import NetworkTypes
 import Peers
 import RouterTypes
+import TextOutput
 import VRRP
 
 /// Predicts which addresses a new cluster file moves once all nodes have it, if the other nodes' checks keep their
@@ -17,6 +18,13 @@ public struct MoveForecast {
     case loss(String, from: String)
 
     public var isLoss: Bool { if case .loss = self { true } else { false } }
+
+    /// What this move waits for, in words for the admin who has reloaded one node; nil if it waits for no file.
+    public func advice(whileFileLacksOn nodes: [String]) -> String? {
+      guard case .handover(let router, let holder, let next, .sameFiles?) = self, !nodes.isEmpty else { return nil }
+      return "\(router) stays on \(holder) until this file is on \(nodes.inWords) too "
+        + "(`vipctl edit` puts it there; if you only want to pin it to \(next), run `vipctl move \(next) \(router)`)"
+    }
 
     public var description: String {
       switch self {

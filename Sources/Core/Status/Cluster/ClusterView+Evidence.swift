@@ -57,8 +57,10 @@ extension ClusterView {
     return isClosed ? .closedPort(port: election.verifiedPortInWords) : nil
   }
 
-  /// Whether another live node runs the cluster file with this digest.
-  public func hasPeer(withFile digest: String) -> Bool {
-    cluster.liveNodes.contains { $0.name != cluster.local.name && $0.known.report.digest == digest }
+  /// The digest of the cluster file that each other live node runs.
+  public var filesOfPeers: [String: String] {
+    var digests: [String: String] = [:]
+    for (name, known) in cluster.liveNodes where name != cluster.local.name { digests[name] = known.report.digest }
+    return digests
   }
 }
