@@ -58,6 +58,7 @@ extension StatusSnapshot {
       pid: statistics.pid,
       signing: configuration.signing?.summary,
       fingerprint: node.members.keys?.sealing.fingerprint,
+      otherFingerprints: node.members.keys?.alsoAccepted.map(\.fingerprint),
       strays: strays(statistics),
       addressConflicts: addressConflicts,
       unknownSenders: unknownSenders,
@@ -102,7 +103,9 @@ extension StatusSnapshot {
       guard let (datagram, time) = router.advertiser.otherCluster else { return nil }
       // Another network may use the same VRID.
       let sender: IPAddress = datagram.source
-      guard router.binding.placement?.vrrpInterfaces[sender.family]?.index == datagram.interfaceIndex else { return nil }
+      guard router.binding.placement?.vrrpInterfaces[sender.family]?.index == datagram.interfaceIndex else {
+        return nil
+      }
       return ForeignSenderStatus(
         address: sender.description, virtualRouter: router.configuration.name, lastHeard: now - time)
     }

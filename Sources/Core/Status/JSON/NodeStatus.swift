@@ -38,6 +38,8 @@ public struct NodeStatus: Codable, Sendable, Hashable {
   public var signing: String?
   /// The fingerprint of the cluster key with which this node encrypts its envelopes; nil if it has no key.
   public var fingerprint: String?
+  /// The fingerprints of the other keys that this node accepts, as during a rotation.
+  public var otherFingerprints: [String]?
   /// VRRP packets that belong to no virtual router of this node.
   public var strays = StrayStatus()
   /// Other hosts that claim an address of this node.
@@ -61,6 +63,7 @@ public struct NodeStatus: Codable, Sendable, Hashable {
     case timerDelay = "timer_delay"
     case addressConflicts = "address_conflicts"
     case unknownSenders = "unknown_senders"
+    case otherFingerprints = "other_fingerprints"
     case foreignSenders = "foreign_senders"
   }
 }

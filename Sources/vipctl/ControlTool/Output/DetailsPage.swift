@@ -21,6 +21,7 @@ struct DetailsPage {
     var about = "\(status.node): vipd \(status.version), up \(status.uptime.inWords)"
     about += "; \(status.configuration.file) loaded \(status.configuration.loaded.inWords) ago"
     if let fingerprint = status.fingerprint { about += "; key \(fingerprint)" }
+    if let others = status.otherFingerprints, !others.isEmpty { about += ", and also accepts \(others.inWords)" }
     if let signing = status.signing { about += "; signing: \(signing)" }
     return style.paragraph(about, .dim, width: width)
   }

@@ -112,6 +112,8 @@ struct ClusterKeyTests {
         for node in cluster.testbed.nodes {
           try node.writeKeys(lines)
           try cluster.command("reload", on: node.name)
+          let details = try cluster.vipctl("status", "--details", on: node.name).output
+          #expect(details.contains(/also accepts [0-9a-f]{8}/) == (lines.count > 1), "\(details)")
           try await Task.sleep(for: .seconds(1))
         }
       }
