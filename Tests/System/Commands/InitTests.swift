@@ -259,6 +259,7 @@ struct InitTests {
       for (arguments, message) in [
         (["10.0.10.39", "--nodes", "10.0.10.31"], "with its prefix length"),
         (["10.0.10.39/24", "--nodes", "web1,web2"], "write NAME=ADDRESS"),
+        (["10.0.10.39/24", "--nodes", "a=127.0.1.1"], "cannot reach a loopback address"),
         (Self.usual + ["--check", "nginx"], "process=NAME"),
         (Self.usual + ["--check", "process=“nginx”"], "a typographic quote"),
         (Self.usual + ["--check", "unit=nginx.socket"], "a systemd unit that has processes"),

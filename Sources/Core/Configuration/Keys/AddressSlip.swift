@@ -21,7 +21,7 @@ public enum AddressSlip {
   }
 
   /// Why other hosts cannot reach a host at this address; nil if they can.
-  static func unusable(_ ip: IPAddress) -> String? {
+  public static func unusable(_ ip: IPAddress) -> String? {
     if ip.isLoopback { return "other hosts cannot reach a loopback address: `ip -brief address` shows the real ones" }
     return ip.isUnicast ? nil : "that is a multicast or reserved address"
   }

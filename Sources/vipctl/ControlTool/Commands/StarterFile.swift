@@ -171,7 +171,9 @@ struct NodeArgument {
     let parts = text.split(separator: "=", maxSplits: 1)
     guard let address = IPAddress(parts.last ?? ""), address.isUnicast, !address.isLoopback else {
       let usual: String = "write NAME=ADDRESS without a prefix length, such as web1=192.168.20.11"
-      throw ValidationError("'\(text)' has no host address (\(parts.last.flatMap(TypingMistake.hint) ?? usual))")
+      let unusable: String? = IPAddress(parts.last ?? "").flatMap(AddressSlip.unusable)
+      let hint: String = unusable ?? parts.last.flatMap(TypingMistake.hint) ?? usual
+      throw ValidationError("'\(text)' has no host address (\(hint))")
     }
     self.address = address
     name = parts.count == 2 ? String(parts[0]) : address.description.replacing(":", with: "-")
