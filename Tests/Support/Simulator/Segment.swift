@@ -87,10 +87,10 @@ public struct Segment: Sendable {
 
   private func link(_ from: String, _ to: String) -> Int { number(of: from) * endpoints.count + number(of: to) }
 
-  /// Whether frames of any family arrive, apart from random losses.
-  public func reaches(_ receiver: Int, from sender: Int) -> Bool {
+  /// Whether frames of all these families arrive, apart from random losses.
+  public func reaches(_ receiver: Int, from sender: Int, in families: [IPFamily] = IPFamily.allCases) -> Bool {
     if let mine = groups[sender], let other = groups[receiver], mine != other { return false }
-    return links[sender * endpoints.count + receiver].cutFamilies.isEmpty
+    return links[sender * endpoints.count + receiver].cutFamilies.isDisjoint(with: families)
   }
 
   /// Sends one frame.

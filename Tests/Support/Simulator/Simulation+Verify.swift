@@ -49,7 +49,7 @@ extension Simulation {
     let interface = name.map(networks.interface) ?? 1
     let failed = addresses.filter { address in
       let holders = hosts.indices.filter { hosts[$0].holds(address) && !hosts[$0].hasSpoofingFilter }
-      return !holders.contains { canConnect(from: node, to: $0, on: interface) }
+      return !holders.contains { canConnect(from: node, to: $0, on: interface, in: [address.family]) }
     }
     var attempt: ConnectionAttempt = failed.isEmpty ? .answered : .failed("port \(Self.port) times out")
     if addresses.contains(where: hosts[node].holds) { attempt = .impossible("it has the address itself") }
@@ -76,15 +76,18 @@ extension Simulation {
   }
 
   private func surveyPorts(of log: VerifyLog, from node: Int) -> PortSurvey {
-    let others = log.verification.candidates.keys.filter { $0 != hosts[node].name }.sorted()
-    let open = others.filter { canConnect(from: node, to: networks.number(of: $0), on: 1) }
+    let candidates: [String: [IPAddress]] = log.verification.candidates
+    let others = candidates.keys.filter { $0 != hosts[node].name }.sorted()
+    let open = others.filter { name in
+      canConnect(from: node, to: networks.number(of: name), on: 1, in: candidates[name, default: []].map(\.family))
+    }
     return PortSurvey(openNodes: open, closedNodes: others.filter { !open.contains($0) })
   }
 
-  private func canConnect(from source: Int, to target: Int, on interface: Int) -> Bool {
+  func canConnect(from source: Int, to target: Int, on interface: Int, in families: [IPFamily]) -> Bool {
     let haveNetwork = [source, target].allSatisfy { hasLink($0, on: interface) && !hosts[$0].hasFirewall }
     guard source != target, haveNetwork, hosts[target].isPortOpen else { return false }
     let segment = networks.segments[interface - 1]
-    return segment.reaches(target, from: source) && segment.reaches(source, from: target)
+    return segment.reaches(target, from: source, in: families) && segment.reaches(source, from: target, in: families)
   }
 }
