@@ -1,3 +1,4 @@
+import Simulator
 import Testing
 
 @testable import SimulatedScenarios
@@ -91,5 +92,70 @@ struct GateCheckerTests {
     let asked: Outcome = scenario.run(detail: .everything, checkers: [GateChecker()])
     let unasked: Outcome = scenario.run(detail: .everything, checkers: [])
     #expect(asked.examination.transcript.text == unasked.examination.transcript.text)
+  }
+
+  /// Judges a forced drain as if the gate had admitted it.
+  private struct OpenGate: Checker {
+    var checker = GateChecker()
+    var verdicts: Int { checker.verdicts }
+
+    mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] { checker.observe(step, model) }
+
+    mutating func anticipate(_ incident: ExternalEvent, in simulation: Simulation, _ model: ClusterModel) -> [String] {
+      guard case .drain = incident else { return [] }
+      var copy = simulation
+      copy.cancelIncidents()
+      return checker.outages(after: incident, in: copy, model)
+    }
+  }
+
+  @Test(
+    "A drain to a closed port is a violation, except for as long as an exemption applies",
+    arguments: [
+      ("", true),
+      ("at 19s: attack 1 within 5s", false), ("at 10s: attack 1 within 5s", true),
+      ("at 10s: partition a | b", false), ("at 10s: partition a | b\nat 15s: heal", true),
+      ("at 19s: port a down\nat 19.8s: port a up", false), ("at 17s: port a down\nat 17.8s: port a up", true),
+      ("at 19s: port b down\nat 19.8s: port b up", true), ("at 19.8s: port a up", true),
+      ("at 19.8s: cut b > a ipv4", false), ("at 19.8s: cut b > a ipv6", true),
+    ])
+  func exemptions(events: String, isViolation: Bool) throws {
+    let scenario = try Scenario(
+      text: """
+        node a 10.0.0.1
+        node b 10.0.0.2
+        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 preempt true demotion 101
+        at 0s: start a b
+        \(events)
+        at 19.9s: port b down
+        at 20s: drain a forced
+        end 21s
+        """)
+    let violations = scenario.run(detail: .nothing, checkers: [OpenGate()]).examination.violations
+    #expect(violations.map(\.words) == (isViolation ? ["VRID 1 ends on b, which does not serve: closedPort"] : []))
+  }
+
+  @Test(
+    "Beside hooks, a lost route is a fault unless a hook may have added or deleted it",
+    arguments: [
+      ("at 0s: route b up\nat 15s: route b down", true),
+      ("at 0s: route b up\nat 1s: route b down", false),
+      ("at 0s: route b up\nat 6s: move a b\nat 10s: route b down\nat 12s: move b a", true),
+      ("at 6s: move a b\nat 9s: route b up\nat 10s: move b a\nat 14s: route b down", false),
+    ])
+  func routeBesideHooks(events: String, isViolation: Bool) throws {
+    let scenario = try Scenario(
+      text: """
+        node a 10.0.0.1
+        node b 10.0.0.2
+        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 preempt true notify start 2s stop 2s
+        at 0s: route a up
+        at 0s: start a b
+        \(events)
+        at 20s: drain a forced
+        end 21s
+        """)
+    let violations = scenario.run(detail: .nothing, checkers: [OpenGate()]).examination.violations
+    #expect(violations.map(\.words) == (isViolation ? ["VRID 1 ends on b, which does not serve: lostRoute"] : []))
   }
 }

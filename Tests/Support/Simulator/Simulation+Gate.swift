@@ -67,9 +67,12 @@ extension Simulation {
 
   /// The faults of each host whose vipd runs a virtual router. A plain peer has none, since it does not report them.
   ///
-  /// A lost default route is no fault if the present holder has none either.
+  /// A lost default route is no fault if the present holder has none either. Nor is a standby's closed port if no node can
+  /// connect to the holder's own address, because the service may then listen only on the virtual one.
   public func faults(in vrid: VRID) -> [String: [Fault]] {
     let needsRoute: Bool = hosts.contains { $0.hasDefaultRoutes && $0.held[vrid]?.places.isEmpty == false }
+    let holders: [Int] = hosts.indices.filter { hosts[$0].held[vrid]?.places.isEmpty == false }
+    let needsPort: Bool = holders.contains { isPortReached(on: $0, in: vrid) }
     var all: [String: [Fault]] = [:]
     for (node, host) in hosts.enumerated() {
       guard let router = host.vipd?.routers[vrid]?.configuration else { continue }
@@ -77,11 +80,18 @@ extension Simulation {
       var faults: [Fault] = router.trackers.map(\.tracker).filter(host.fails).map(Fault.failingCheck)
       if !interfaces.allSatisfy({ hasLink(node, on: $0) }) { faults.append(.noLink) }
       if host.hasFirewall { faults.append(.firewall) }
-      if router.demotionStep != nil, !host.isPortOpen { faults.append(.closedPort) }
+      if router.demotionStep != nil, !host.isPortOpen, needsPort || holders.contains(node) { faults.append(.closedPort) }
       if needsRoute, host.hasLostOwnRoute(in: vrid) { faults.append(.lostRoute) }
       all[host.name] = faults
     }
     return all
+  }
+
+  private func isPortReached(on node: Int, in vrid: VRID) -> Bool {
+    hosts.indices.contains { other in
+      guard let own = hosts[other].vipd?.routers[vrid]?.configuration.firstAddresses[hosts[node].name] else { return false }
+      return canConnect(from: other, to: node, on: 1, in: own.map(\.family))
+    }
   }
 
   /// The hosts whose kernel has addresses of a virtual router.

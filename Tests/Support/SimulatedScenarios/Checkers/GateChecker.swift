@@ -7,7 +7,8 @@ import VRRP
 /// Asks the `HandoverGate` about each unforced drain, each move, and each file that removes a holder. The run itself
 /// hands them straight to the node.
 ///
-/// 1. If the gate admits the command, addresses that were served must end on a node that serves.
+/// 1. If the gate admits the command, addresses that were served must end on a node that serves. This does not hold during
+///    an attack, beside a second holder, or while the nodes may still believe in an outage of the holder.
 /// 2. In a cluster without a fault, the gate must admit a harmless command.
 ///
 /// It asks on a copy of the simulation, in which no later event happens. A random drain rarely meets a fault that the
@@ -26,10 +27,20 @@ struct GateChecker: Checker {
   private(set) var refusals: [String] = []
 
   private var hasTriedDrain: Bool = false
+  /// When a fault last ended that had kept clients from each node.
+  private var repairs: [String: Instant] = [:]
 
   var verdicts: Int { admittedMoves + harmlessCommands }
 
-  func observe(_ step: Step, _ model: ClusterModel) -> [String] { [] }
+  mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
+    for case .incident(let incident) in step.trace {
+      switch incident {
+      case .port(let node, isOpen: true), .firewall(let node, false), .spoofingFilter(let node, false): repairs[node] = step.time
+      default: break
+      }
+    }
+    return []
+  }
 
   mutating func anticipate(_ incident: ExternalEvent, in simulation: Simulation, _ model: ClusterModel) -> [String] {
     if let (node, command) = command(for: incident, model) {
@@ -56,7 +67,7 @@ struct GateChecker: Checker {
       refusals.append(verdict.message)
       return mustAdmit ? ["the gate refuses `\(incident)` in a cluster without a fault: \(verdict.message)"] : []
     }
-    return outages(after: incident, in: copy, model.vrids).map { "the gate admits `\(incident)`, but \($0)" }
+    return outages(after: incident, in: copy, model).map { "the gate admits `\(incident)`, but \($0)" }
   }
 
   private func command(for incident: ExternalEvent, _ model: ClusterModel) -> (node: String, HandoverGate.Command)? {
@@ -110,7 +121,7 @@ struct GateChecker: Checker {
     copy.skip(.zero)
     guard copy.ask(.drain, on: holder, repeats: false)?.isAdmitted == true else { return [] }
     let drain: ExternalEvent = .drain(holder, isForced: false)
-    return outages(after: drain, in: copy, model.vrids).map {
+    return outages(after: drain, in: copy, model).map {
       "after `\(fault)`, the gate admits `\(drain)`, but \($0)"
     }
   }
@@ -118,8 +129,12 @@ struct GateChecker: Checker {
   // MARK: Rule 1
 
   /// Carries out an admitted command, and describes each virtual router whose clients lose their service.
-  private mutating func outages(after incident: ExternalEvent, in before: Simulation, _ vrids: [VRID]) -> [String] {
-    var services: [Service] = vrids.map { Service(of: $0, in: before) }.filter(\.isUp)
+  mutating func outages(after incident: ExternalEvent, in before: Simulation, _ model: ClusterModel) -> [String] {
+    guard before.now >= model.attackEnd else { return [] }
+    var services: [Service] = model.vrids.map { Service(of: $0, in: before) }.filter { service in
+      guard service.isUp, service.holders.count == 1 else { return false }
+      return repairs[service.holders[0]].map { before.now >= $0 + Self.recoveryTime } ?? true
+    }
     var simulation: Simulation = before
     simulation.schedule(incident, at: before.now)
     while simulation.next(until: before.now + Self.handoverTime) != nil {
