@@ -40,6 +40,7 @@ public struct Host: Sendable {
   var hasDefaultRoutes = false
   /// Whether a vipd has looked up the default routes since the boot, and found them.
   var hasShownDefaultRoutes: Bool = false
+  var routeOwnership = RouteOwnership()
   var monitoring = Monitoring()
   /// The virtual routers in which vipd is demoted, as the trace has it.
   var demotions: Set<VRID> = []
@@ -155,6 +156,7 @@ public struct Host: Sendable {
     persistedState.demotions = nil
     persistedState.uplinks = nil
     hasShownDefaultRoutes = false
+    routeOwnership = RouteOwnership()
     demotions = []
     replaceHelpers()
     loseProcess()
@@ -180,6 +182,7 @@ public struct Host: Sendable {
   /// vipd, before it starts.
   mutating func makeNode() -> Node {
     starts += 1
+    routeOwnership.hasNewsOfHooks = true
     replaceHelpers()
     var random = SplitMix64(seed: UInt64(number) << 32 + starts)
     return Node(

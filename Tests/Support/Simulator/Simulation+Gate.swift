@@ -80,8 +80,10 @@ extension Simulation {
       var faults: [Fault] = router.trackers.map(\.tracker).filter(host.fails).map(Fault.failingCheck)
       if !interfaces.allSatisfy({ hasLink(node, on: $0) }) { faults.append(.noLink) }
       if host.hasFirewall { faults.append(.firewall) }
-      if router.demotionStep != nil, !host.isPortOpen, needsPort || holders.contains(node) { faults.append(.closedPort) }
-      if needsRoute, host.hasLostOwnRoute(in: vrid) { faults.append(.lostRoute) }
+      if router.demotionStep != nil, !host.isPortOpen, needsPort || holders.contains(node) {
+        faults.append(.closedPort)
+      }
+      if needsRoute, host.routeOwnership.isOwn, !host.hasDefaultRoutes { faults.append(.lostRoute) }
       all[host.name] = faults
     }
     return all
@@ -89,7 +91,9 @@ extension Simulation {
 
   private func isPortReached(on node: Int, in vrid: VRID) -> Bool {
     hosts.indices.contains { other in
-      guard let own = hosts[other].vipd?.routers[vrid]?.configuration.firstAddresses[hosts[node].name] else { return false }
+      guard let own = hosts[other].vipd?.routers[vrid]?.configuration.firstAddresses[hosts[node].name] else {
+        return false
+      }
       return canConnect(from: other, to: node, on: 1, in: own.map(\.family))
     }
   }
@@ -111,13 +115,6 @@ extension Simulation {
 }
 
 extension Host {
-  /// A hook may add or delete a default route when the role changes. Beside hooks, a route therefore counts as the
-  /// host's own only if vipd's `DefaultRouteWatch` says so.
-  fileprivate func hasLostOwnRoute(in vrid: VRID) -> Bool {
-    guard hasShownDefaultRoutes, !hasDefaultRoutes else { return false }
-    return helpers.isEmpty || vipd?.routers[vrid]?.routeGaps.isEmpty == false
-  }
-
   /// Whether a check's last run has failed, its next one will, or it has not passed `rise` runs since it was down.
   fileprivate func fails(_ tracker: String) -> Bool {
     guard let check = checks[tracker] else { return trackers[tracker] == false }

@@ -336,6 +336,7 @@ extension Simulation {
       handle(.reconfigure(configurations, trackers: reports.mapValues { TrackerResult(isUp: $0) }), on: node)
     case .overrule:
       hosts[node].monitoring.monitor.overruleClosedPorts()
+      if !hosts[node].hasDefaultRoutes { hosts[node].routeOwnership = RouteOwnership() }
       handle(.overrule, on: node)
     case .drain(let drain):
       hosts[node].drain = drain
@@ -350,6 +351,7 @@ extension Simulation {
       handle(.stop, on: node)
     case .hookProgress(let vrid):
       guard let progress = hosts[node].helpers[vrid]?.progress else { return }
+      hosts[node].routeOwnership.hasNewsOfHooks = true
       handle(.hooks(vrid, progress), on: node)
     }
   }
@@ -389,6 +391,8 @@ extension Simulation {
     if directives.contains(.kernel(.countTraffic)) { handle(.traffic(traffic(of: node)), on: node) }
     for case .kernel(.lookUpRoutes(let queries)) in directives where !hosts[node].isReconcilerHanging {
       if hosts[node].hasDefaultRoutes { hosts[node].hasShownDefaultRoutes = true }
+      let host: Host = hosts[node]
+      hosts[node].routeOwnership.recordLookup(on: host, at: now)
       handle(.defaultRoutes(hosts[node].answer(queries)), on: node, isRoutine: isRoutine)
     }
     for case .daemon(.recheck(let trackers)) in directives {
@@ -518,6 +522,7 @@ extension Simulation {
     case .drainEnded: hosts[node].drain = nil
     case .transition(let transition, let configuration, _):
       trace.append(.transition(hosts[node].name, configuration.vrid, transition))
+      if transition.from == .active { hosts[node].routeOwnership.lastYield = now }
     case .follow(let transition, let configuration, _):
       trace.append(.followed(hosts[node].name, configuration.vrid, transition.to))
       let isStopping = hosts[node].isStopping
