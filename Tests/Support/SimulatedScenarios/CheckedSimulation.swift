@@ -71,7 +71,7 @@ public struct CheckedSimulation: Sendable {
     [
       AgreementChecker(), AddressChecker(), StabilityChecker(), AdvertisementChecker(), HandOverChecker(),
       NeighborChecker(), RivalryChecker(), OneHolderChecker(), BlockedVRRPChecker(),
-      NetworkChecker(), DemotionChecker(), GateChecker(),
+      NetworkChecker(), DemotionChecker(), DampingChecker(), GateChecker(),
     ]
   }
 

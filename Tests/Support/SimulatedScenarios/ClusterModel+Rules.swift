@@ -84,7 +84,7 @@ extension ClusterModel {
     case .immediate, .after, .standard:
       let awaitsFile =
         priority < 254 && holder.configuration(of: vrid).map { hasAnotherFile(node, than: $0, vrid) } ?? false
-      let failsBack = !isDamped(node, vrid) && !awaitsFile && !node.unrepaired.contains(vrid)
+      let failsBack = !isDamped(node, vrid) && !awaitsFile && !node.mayWithholdFailback(vrid)
       return failsBack || isWorseOff(holder, theirs, than: node, priority, vrid)
     case .never: return isWorseOff(holder, theirs, than: node, priority, vrid)
     }

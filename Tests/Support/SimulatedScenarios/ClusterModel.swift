@@ -57,7 +57,10 @@ public struct ClusterModel: Sendable {
   private(set) var compatibility = WireCompatibility()
 
   public init(_ cluster: SimulatedCluster) {
-    nodes = cluster.nodes.map { NodeModel(name: $0.name, virtualRouters: $0.virtualRouters) }
+    nodes = cluster.nodes.map { node in
+      let swarmChecks: Set<String> = Set(node.checks.filter(\.value.isQuorum).keys)
+      return NodeModel(name: node.name, virtualRouters: node.virtualRouters, swarmChecks: swarmChecks)
+    }
     clients = cluster.clients
     networks = NetworkModel(cluster)
     longestInterval = .zero
@@ -260,7 +263,10 @@ extension ClusterModel {
         $0.lastThaw = now
       }
     case .hang(let name, let isHanging): change(name) { $0.isHanging = isHanging && ($0.isRunning || $0.isStopping) }
-    case .port, .route, .spoofingFilter, .fail: break
+    case .route(let name, let isThere): change(name) { $0.hasLostRoute = !isThere }
+    case .overrule(let name):
+      change(name) { if $0.isRunning, !$0.lacksControl, !$0.unrouted.isEmpty { $0.hasLostRoute = false } }
+    case .port, .spoofingFilter, .fail: break
     case .firewall(let name, let isUp): change(name) { $0.hasFirewall = isUp }
     case .linkDown(let name): change(name) { $0.hasLink = false }
     case .linkUp(let name): change(name) { $0.hasLink = true }
@@ -273,9 +279,7 @@ extension ClusterModel {
     case .reload(_, let configurations): networks.add(configurations)
     case .newHardwareAddress(let name): forgetNeighbor(name, on: networks.names[0])
     case .unknownHost: take(incident, on: networks.names[0])
-    case .stop, .drain, .move, .resume, .overrule, .flush, .tracker, .cut, .block, .partition, .heal, .quality,
-      .linkQuality:
-      break
+    case .stop, .drain, .move, .resume, .flush, .tracker, .cut, .block, .partition, .heal, .quality, .linkQuality: break
     }
   }
 

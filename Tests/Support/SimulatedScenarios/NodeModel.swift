@@ -8,6 +8,8 @@ public struct NodeModel: Sendable {
   public var name: String
   /// The virtual routers in the configuration that vipd uses on this node.
   public var virtualRouters: [VirtualRouterConfiguration]
+  /// The names of the checks that ask for a Swarm's quorum.
+  let swarmChecks: Set<String>
   /// The virtual routers that a reload has removed. A holder continues to serve them until it has a successor.
   public var removed: [VirtualRouterConfiguration] = []
   public var hasPower = false { didSet { hasBooted = hasBooted || hasPower } }
@@ -55,6 +57,10 @@ public struct NodeModel: Sendable {
   var transferring: Set<VRID> = []
   /// See ``TraceEvent/Notice/unrepaired(_:)``.
   var unrepaired: Set<VRID> = []
+  /// See ``TraceEvent/Notice/unrouted(_:)``.
+  private(set) var unrouted: Set<VRID> = []
+  /// Whether an event has taken the host's default route, and no later one has brought it back, or made vipd forget it.
+  var hasLostRoute: Bool = false
   /// See ``TraceEvent/Notice/ownTrouble(_:)``.
   public var hasOwnTrouble = false
   public var hasFirewall = false
@@ -87,6 +93,13 @@ public struct NodeModel: Sendable {
   /// Whether a fault on this node is still in progress, so that the election may not be over.
   var isDisturbed: Bool { lacksControl || hasOwnTrouble || !downLinks.isEmpty }
 
+  /// Whether the node has a reason not to fail back. Its word about a lost route counts only while that is really gone.
+  func mayWithholdFailback(_ vrid: VRID) -> Bool {
+    let checks: [String] = configuration(of: vrid)?.trackers.map(\.tracker) ?? []
+    let isOutsideSwarm: Bool = checks.contains { swarmChecks.contains($0) && trackers[$0] == false }
+    return isOutsideSwarm || unrepaired.contains(vrid) || hasLostRoute && unrouted.contains(vrid)
+  }
+
   public func configuration(of vrid: VRID) -> VirtualRouterConfiguration? {
     virtualRouters.first { $0.vrid == vrid }
   }
@@ -109,6 +122,7 @@ extension NodeModel {
       trackers = [:]
       dampedUntil = [:]
       unrepaired = []
+      unrouted = []
       drain = nil
       hasOwnTrouble = false
     case .stopped:
@@ -124,6 +138,7 @@ extension NodeModel {
     case .pinned(let vrids): pinned = vrids
     case .damped(let ends): dampedUntil = ends
     case .unrepaired(let vrids): unrepaired = vrids
+    case .unrouted(let vrids): unrouted = vrids
     case .demoted: break  // `ownTrouble` follows.
     case .ownTrouble(let isThere): hasOwnTrouble = isThere
     }
@@ -131,6 +146,7 @@ extension NodeModel {
 
   mutating func losePower() {
     hasPower = false
+    hasLostRoute = false
     hasManualAddresses = false
     wasKilled = false
     installed = [:]

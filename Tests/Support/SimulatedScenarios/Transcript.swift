@@ -114,7 +114,7 @@ public struct Transcript: Sendable {
       write(time, node, "\(name(vrid)): \(isDemoted ? "demoted" : "no longer demoted")")
     case .noticed(_, .started), .noticed(_, .stopped), .noticed(_, .link), .noticed(_, .reloaded),
       .noticed(_, .drained), .noticed(_, .pinned), .noticed(_, .damped), .noticed(_, .unrepaired),
-      .noticed(_, .ownTrouble):
+      .noticed(_, .unrouted), .noticed(_, .ownTrouble):
       break  // The event or its transitions have their own lines.
     case .transition(let node, let vrid, let transition):
       write(time, node, "\(name(vrid)): \(transition.to.rawValue), \(words(transition.reason))")

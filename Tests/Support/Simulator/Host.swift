@@ -30,6 +30,7 @@ public struct Host: Sendable {
   var dampedUntil: [VRID: Instant] = [:]
   var handovers: [VRID: Handover.Step] = [:]
   var unrepaired: Set<VRID> = []
+  var unrouted: Set<VRID> = []
   var hasOwnTrouble = false
   /// Whether a firewall on the host drops all IP packets, and whether vipd was told of that.
   var hasFirewall = false
@@ -167,6 +168,7 @@ public struct Host: Sendable {
     (reconciler, wanted, announcements, isReconcilerHanging) = (Reconciler(), nil, [], false)
     monitoring = Monitoring()
     unrepaired = []
+    unrouted = []
     hasOwnTrouble = false
     isStopping = false
     isUDPRefused = false

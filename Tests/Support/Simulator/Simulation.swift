@@ -351,7 +351,7 @@ extension Simulation {
       handle(.stop, on: node)
     case .hookProgress(let vrid):
       guard let progress = hosts[node].helpers[vrid]?.progress else { return }
-      hosts[node].routeOwnership.hasNewsOfHooks = true
+      if hosts[node].isStandby(in: vrid) { hosts[node].routeOwnership.hasNewsOfHooks = true }
       handle(.hooks(vrid, progress), on: node)
     }
   }
@@ -449,14 +449,13 @@ extension Simulation {
     let name = hosts[node].name
     var dampedUntil: [VRID: Instant] = [:]
     var unrepaired: Set<VRID> = []
+    var unrouted: Set<VRID> = []
     var hasOwnTrouble = false
     for index in routers.indices {
       let vrid = routers[index].vrid
       dampedUntil[vrid] = routers[index].participation.dampingEnd
-      let participation: Participation = routers[index].participation
-      if participation.isRepairUnproven || participation.isOutsideSwarm || !routers[index].routeGaps.isEmpty {
-        unrepaired.insert(vrid)
-      }
+      if routers[index].participation.isRepairUnproven { unrepaired.insert(vrid) }
+      if !routers[index].routeGaps.isEmpty { unrouted.insert(vrid) }
       if routers[index].hasOwnTrouble { hasOwnTrouble = true }
       let isDemoted = routers[index].participation.demotion != nil
       if hosts[node].vipd?.conditions.isStarted == true, isDemoted != hosts[node].demotions.contains(vrid) {
@@ -474,6 +473,9 @@ extension Simulation {
     }
     if exchange(&hosts[node].unrepaired, with: unrepaired) != unrepaired {
       trace.append(.noticed(name, .unrepaired(unrepaired)))
+    }
+    if exchange(&hosts[node].unrouted, with: unrouted) != unrouted {
+      trace.append(.noticed(name, .unrouted(unrouted)))
     }
     if exchange(&hosts[node].hasOwnTrouble, with: hasOwnTrouble) != hasOwnTrouble {
       trace.append(.noticed(name, .ownTrouble(hasOwnTrouble)))

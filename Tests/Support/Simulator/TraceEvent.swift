@@ -61,9 +61,10 @@ public enum TraceEvent: Sendable, Hashable {
     case pinned(Set<VRID>)
     /// Until when the node leaves the addresses to a healthy holder, because it has failed repeatedly.
     case damped([VRID: Instant])
-    /// The virtual routers in which the node does not fail back, because its demotion has expired without a repair, or
-    /// because it has lost its default route.
+    /// The virtual routers in which the node does not fail back, because its demotion has expired without a repair.
     case unrepaired(Set<VRID>)
+    /// The virtual routers in which the node says that it has lost its default route.
+    case unrouted(Set<VRID>)
     /// Whether priorities do not tell what the node does: it is demoted, it ignores a failed check, its firewall
     /// refuses its packets, or it backs off after an aborted handover.
     case ownTrouble(Bool)

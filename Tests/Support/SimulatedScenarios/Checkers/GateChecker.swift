@@ -7,8 +7,8 @@ import VRRP
 /// Asks the `HandoverGate` about each unforced drain, each move, and each file that removes a holder. The run itself
 /// hands them straight to the node.
 ///
-/// 1. If the gate admits the command, addresses that were served must end on a node that serves. This does not hold during
-///    an attack, beside a second holder, or while the nodes may still believe in an outage of the holder.
+/// 1. If the gate admits the command, addresses that were served must end on a node that serves. This does not hold
+///    during an attack, beside a second holder, or while the nodes may still believe that the holder's port is closed.
 /// 2. In a cluster without a fault, the gate must admit a harmless command.
 ///
 /// It asks on a copy of the simulation, in which no later event happens. A random drain rarely meets a fault that the
@@ -27,17 +27,15 @@ struct GateChecker: Checker {
   private(set) var refusals: [String] = []
 
   private var hasTriedDrain: Bool = false
-  /// When a fault last ended that had kept clients from each node.
+  private var closedNodes: Set<String> = []
+  /// When each node's port has last opened again.
   private var repairs: [String: Instant] = [:]
 
   var verdicts: Int { admittedMoves + harmlessCommands }
 
   mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] {
-    for case .incident(let incident) in step.trace {
-      switch incident {
-      case .port(let node, isOpen: true), .firewall(let node, false), .spoofingFilter(let node, false): repairs[node] = step.time
-      default: break
-      }
+    for case .incident(.port(let node, let isOpen)) in step.trace {
+      if !isOpen { closedNodes.insert(node) } else if closedNodes.remove(node) != nil { repairs[node] = step.time }
     }
     return []
   }
@@ -188,7 +186,8 @@ struct GateChecker: Checker {
     guard let quietSince = model.quietSince, model.time >= quietSince + Self.recoveryTime else { return false }
     let areAllInService: Bool = model.nodes.allSatisfy { node in
       let runsVipd: Bool = node.isRunning && !node.isPlainPeer
-      return runsVipd && node.drain == nil && node.unrepaired.isEmpty && !node.trackers.values.contains(false)
+      let isExcused: Bool = model.vrids.contains(where: node.mayWithholdFailback)
+      return runsVipd && node.drain == nil && !isExcused && !node.trackers.values.contains(false)
     }
     let haveOneFile: Bool = model.vrids.allSatisfy { haveSameAddresses($0, model) && model.filesNameAll($0) }
     return areAllInService && haveOneFile && model.carriesFrames && simulation.areServicesIntact
