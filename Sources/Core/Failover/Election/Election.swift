@@ -623,7 +623,8 @@ extension Election {
       meetInTransfer(observed, from: member, at: now)
     case .holding, .handingOver:
       // Do not contest a node that is handing over to this one: it advertises until this node confirms the takeover.
-      if member?.report.request != .takeOver { contest(observed, at: now) }
+      // Its priority 0 still needs a response, or a plain peer would take over. RFC 9568 §6.4.3
+      if member?.report.request != .takeOver || observed.router.priority == .releasing { contest(observed, at: now) }
     }
   }
 
