@@ -49,8 +49,8 @@ public enum Preemption: Sendable, Hashable {
   /// routes. See also ``rejoinDelay``.
   case standard
 
-  /// The default delay after a `swarm` check has recovered. Swarm replaces the tasks of a manager that has rejoined.
-  public static let rejoinDelay: Duration = .seconds(30)
+  /// The delay after a `swarm` check has recovered. Swarm replaces the tasks of a manager that has rejoined.
+  public var rejoinDelay: Duration { self == .standard ? .seconds(30) : delay }
 
   /// Whether Preempt_Mode is false, always or for some time.
   public var protectsLowerPriority: Bool { self != .immediate }

@@ -84,6 +84,20 @@ struct PredictionTests {
     #expect(predict(process, oneSecond).repair.holder == "swarm1")
   }
 
+  @Test(
+    "A failback waits longer after a `swarm` check, unless `preempt` names a time",
+    arguments: [
+      ("swarm: on", "interval: 1s", 30), ("process: dockerd", "interval: 1s", 10),
+      ("swarm: on", "preempt: {after: 5s}", 5),
+    ])
+  func failback(check: String, setting: String, seconds: Int) throws {
+    let cluster = ClusterConfiguration.swarm(docker: check, router: setting)
+    var predicted = PredictedRouter(cluster.virtualRouters[0], in: cluster)
+    _ = predicted.apply([.trackerFails(Self.docker)], on: cluster.nodes[0].name)
+    let repair = predicted.apply([.trackerFails(Self.docker)], on: cluster.nodes[0].name, isRepair: true)
+    #expect(try #require(repair.movedAfter).lowerBound - #require(repair.detection).lowerBound == .seconds(seconds))
+  }
+
   @Test("The address stays if a weight is too small: then the client waits until the service is back")
   func tooSmall() {
     let small = ClusterConfiguration.swarm(docker: "process: dockerd, weight: -20", proxy: "tcp: 443, weight: -20")

@@ -187,8 +187,8 @@ public struct Participation: Sendable {
     isOutsideSwarm = node.failedTrackers(of: configuration).contains { node.trackers[$0]?.isAboutSwarm == true }
     if wasOutsideSwarm, !isOutsideSwarm { rejoinedAt = now }
     dampingEnd = damping.end(firstStep: configuration.preemption.delay)
-    if configuration.preemption == .standard, let rejoinedAt, let end = dampingEnd {
-      dampingEnd = max(end, rejoinedAt + Preemption.rejoinDelay)
+    if let rejoinedAt, let end = dampingEnd {
+      dampingEnd = max(end, rejoinedAt + configuration.preemption.rejoinDelay)
     }
   }
 

@@ -78,7 +78,7 @@ struct PredictedRouter: Sendable {
 
     let detection = detection(of: changes, isRepair: isRepair)
     let outage = isSilent ? holder.map(silence) : Self.noTime
-    let wait = isRepair ? failbackTime(from: before) : outage
+    let wait = isRepair ? failbackTime(from: before, after: changes) : outage
     let hasNewHolder = holder != nil && holder != before
     return FailoverPrediction(
       before: before, after: holder,
@@ -137,11 +137,18 @@ struct PredictedRouter: Sendable {
     return down - router.interval.duration...down
   }
 
-  private func failbackTime(from before: NodeName?) -> ClosedRange<Duration>? {
+  private func failbackTime(from before: NodeName?, after repairs: [Change]) -> ClosedRange<Duration>? {
     guard let holder else { return nil }
     guard let before else { return silence(until: holder).upperBound...silence(until: holder).upperBound }
     let waits = fitness(of: holder).penalty >= fitness(of: before).penalty && views[holder]?.priority != .addressOwner
-    let delay = waits ? router.preemption.delay : .zero
+    guard waits else { return Self.noTime }
+    let rejoinsSwarm: Bool = repairs.contains { repair in
+      guard case .trackerFails(let name) = repair, case .swarm? = configuration.tracker(named: name)?.kind else {
+        return false
+      }
+      return router.trackers.contains { $0.tracker == name }
+    }
+    let delay: Duration = rejoinsSwarm ? router.preemption.rejoinDelay : router.preemption.delay
     return delay...delay
   }
 
