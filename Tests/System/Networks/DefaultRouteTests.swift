@@ -49,6 +49,17 @@ struct DefaultRouteTests {
     }
   }
 
+  @Test("A route that has gone with the host's address is not taken for one that a hook has deleted")
+  func flushedAddress() async throws {
+    try await withRoutedPair(ClusterFile(more: ["notify: {run: [/bin/true]}"])) { cluster in
+      try cluster.command("move", "n2", on: "n1")
+      try cluster["n2"].perform("ip -4 address flush dev eth0")
+      try await cluster.holder(is: "n1")
+      try cluster["n2"].perform("ip address add 10.0.10.32/24 dev eth0")
+      try await cluster.awaitStatus(on: "n1", saying: "n2 has lost the default route")
+    }
+  }
+
   @Test("A holder keeps the address without its route, and `resume --force` ends the warning")
   func onPurpose() async throws {
     try await withRoutedPair(ClusterFile()) { cluster in
