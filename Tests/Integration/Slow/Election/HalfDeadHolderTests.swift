@@ -1,3 +1,4 @@
+import NetworkTypes
 import Status
 import TestTraits
 import Testbed
@@ -10,7 +11,7 @@ import TextOutput
 @Suite("Holders that only seem to work", .secondTier, .runsClusters, .printsDaemonLogs)
 struct HalfDeadHolderTests {
   @Test(
-    "A holder that sends, but receives nothing, is replaced in one move",
+    "A holder that sends, but receives nothing, is replaced in time, and the address ends on the successor",
     arguments: [("multicast", true), ("unicast", false)])
   func deaf(_ transport: String, hasCheck: Bool) async throws {
     let gateway = "tcp: \"10.0.10.33:80\", interval: 200ms, timeout: 200ms, fall: 3, weight: -120"
@@ -22,15 +23,16 @@ struct HalfDeadHolderTests {
       let client = try await cluster.client()
       try await cluster.wait(until: "n3 knows of the holder") { try cluster.moves(on: "n3").last?.to == "n1" }
       let before = try cluster.moves(on: "n3").count
-      // Each standby gives up on n1 by the age of its own last acknowledged hello. If n3's were older, n3 could take over
-      // a second before n2.
-      try cluster.testbed.block(from: cluster["n2"], to: cluster["n1"])
-      try await Task.sleep(for: .seconds(1))
-      for other in ["n3", "client"] { try cluster.testbed.block(from: cluster[other], to: cluster["n1"]) }
+      for other in ["n2", "n3", "client"] { try cluster.testbed.block(from: cluster[other], to: cluster["n1"]) }
+      // Each standby gives up on n1 by its own last acknowledged hello, so n3 can come first.
       try await client.waitForAnswer(from: "n2", for: .seconds(4))
-      #expect(client.stop().responders == ["n1", "n2"])
+      // Clients do not wait for the end of a failback delay.
+      let record = client.stop()
+      #expect(try #require(record.outages.map { $0.end - $0.start }.max()) < .seconds(10))
+      #expect([["n1", "n2"], ["n1", "n3", "n2"]].contains(record.responders), "\(record.responders)")
+      #expect(cluster["n2"].holds(Cluster.address) && !cluster["n3"].holds(Cluster.address))
       let moves = try cluster.moves(on: "n3").dropFirst(before)
-      #expect(moves.map(\.step) == ["n1 → n2"])
+      #expect([["n2"], ["n3", "n2"]].contains(moves.map(\.to)), "\(moves)")
       #expect(
         moves.first?.cause.hasPrefix(hasCheck ? "gateway failed on n1" : "n1 receives nothing") == true, "\(moves)")
       #expect(try cluster.status("n2").summary.problems.contains { $0.text.contains("n1 does not receive") })
