@@ -192,9 +192,9 @@ struct ApplyTests {
     try await withCluster { cluster in
       try cluster["n2"].write(Self.old.replacing(/.*name: n1.*\n/, with: ""), toRun: Self.draft)
       for node in ["n2", "n3"] { try cluster.command("drain", on: node) }
-      try await cluster.awaitStatus(on: "n2", saying: "n2 and n3 are drained")
+      try await cluster.awaitStatus(on: "n1", saying: "n2 and n3 are drained")
       let refused = try apply("--yes", in: cluster)
-      #expect(refused.status == .exited(1) && refused.output.contains("(n2 is "), "\(refused)")
+      #expect(refused.status == .exited(1) && refused.output.contains("(n2 is not ready: it is drained"), "\(refused)")
       try expect(Self.old, in: cluster)
       try cluster.command("resume", on: "n2")
       #expect(try apply("--yes", in: cluster).status.isSuccess)
@@ -305,8 +305,11 @@ struct ApplyTests {
   /// Runs `vipctl edit n1` on n2's terminal, where each start of the editor runs the next of these shell commands.
   ///
   /// - Parameter job: what a shell with job control runs, with `EDIT` in place of that command.
-  private func edit(_ edits: [String], answering answers: String, job: String = "exec EDIT", in cluster: Cluster) throws -> CommandResult {
-    try cluster["n2"].write("set -m; " + job.replacing("EDIT", with: "vipctl edit n1 --path \(Self.path)"), toRun: "job")
+  private func edit(_ edits: [String], answering answers: String, job: String = "exec EDIT", in cluster: Cluster) throws
+    -> CommandResult
+  {
+    try cluster["n2"].write(
+      "set -m; " + job.replacing("EDIT", with: "vipctl edit n1 --path \(Self.path)"), toRun: "job")
     let cases = edits.enumerated().map { "\($0.offset + 1)) \($0.element) ;;" }.joined(separator: "\n")
     let editor = "echo >>/run/starts; case $(wc -l </run/starts) in\n\(cases)\nesac\n"
     try cluster["n2"].write(editor, toRun: "my editor")

@@ -48,14 +48,12 @@ struct DrainTests {
   func unhealthySuccessors() async throws {
     try await Cluster.with(ClusterFile(trackers: ["docker": "process: dockerd, interval: 100ms"])) { cluster in
       try cluster["n1"].startProcess(named: "dockerd")
-      try await cluster.wait(until: "n1 holds the address, and has heard the others") {
-        try cluster.router(on: "n1").state == .active
-          && cluster.status("n1").peers.allSatisfy(\.sendsHellos)
-      }
+      try await cluster.wait(until: "n1 holds the address") { try cluster.router(on: "n1").state == .active }
+      try await cluster.awaitStatus(on: "n1", saying: "n2, not ready: docker")
       let refusal = try command("drain", on: "n1", cluster)
       #expect(
         refusal.status != 200
-          && refusal.text.contains("ingress: its successor is not healthy (n2 is "),
+          && refusal.text.contains("ingress: its successor is not healthy (n2 is not ready: docker"),
         "\(refusal)")
       #expect(try cluster.status("n1").drain == nil)
       #expect(try await cluster.holder() == "n1")
