@@ -121,8 +121,8 @@ extension RouterController {
   /// Whether it has hooks, and is the holder, or was so recently that they may not have removed its routes yet.
   fileprivate func mayHaveRoutesOfHooks(on host: HostInterfaces, at now: Instant) -> Bool {
     guard configuration.hookTimeout != nil else { return false }
-    let hasJustYielded: Bool = roleHistory.yieldedAt.map { now - $0 < PeerTiming.gracePeriod } ?? false
-    return isActive || hasJustYielded || binding.places.contains(where: host.present.has)
+    if let yieldedAt = roleHistory.yieldedAt, now - yieldedAt < PeerTiming.gracePeriod { return true }
+    return isActive || binding.places.contains(where: host.present.has)
   }
 
   var runsStandbyHooks: Bool { !isActive && configuration.hookTimeout != nil && hooks.progress?.isRunning != false }

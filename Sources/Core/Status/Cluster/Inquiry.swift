@@ -79,9 +79,9 @@ public struct Inquiry: Sendable {
 
   /// The inquiry begins again if vipd has restarted.
   private mutating func advance(to uptime: Duration) {
-    let isSameRun: Bool = lastUptime.map { $0 <= uptime } ?? false
-    if !isSameRun { begin = Rechecks.name(atUptime: uptime) }
-    lastUptime = uptime
+    defer { lastUptime = uptime }
+    if let lastUptime, lastUptime <= uptime { return }
+    begin = Rechecks.name(atUptime: uptime)
   }
 
   /// The step after a verdict that new evidence may change. Another command's request serves this one too.

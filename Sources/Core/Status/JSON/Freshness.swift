@@ -26,7 +26,10 @@ public struct Freshness: Codable, Sendable, Hashable {
   }
 
   /// Whether vipd has asked the nodes for a recheck at this uptime, or later.
-  func hasRequest(since begin: Duration) -> Bool { requestedAt.map { $0 >= begin } ?? false }
+  func hasRequest(since begin: Duration) -> Bool {
+    guard let requestedAt else { return false }
+    return requestedAt >= begin
+  }
 
   /// Whether a node's evidence is newer than this uptime.
   ///

@@ -27,7 +27,10 @@ extension StatusSnapshot {
     }
     // A failed run may excuse another node's, so it must be new too.
     let failed: Set<String> = Set(routers.flatMap(failedRuns))
-    let ofTrackers: [Instant?] = trackers.filter { $0.up || $0.pending || failed.contains($0.name) }.map(\.lastBegin)
+    let counted: [TrackerStatus] = trackers.filter { tracker in
+      tracker.up || tracker.pending || failed.contains(tracker.name)
+    }
+    let ofTrackers: [Instant?] = counted.map(\.lastBegin)
     // A reload reads the files itself, and may be the command that waits for this evidence.
     let ofFiles: Instant = isReloading ? now : now - (uptime - filesExaminedAt)
     let ofProbes: [Instant?] =

@@ -44,9 +44,8 @@ extension NetlinkSocket {
   func nextHop(to destination: IPAddress, from source: IPAddress?) throws(HostNetworkFailure) -> NextHop? {
     let hops: [NextHop] = try dump(RouteRequest.lookUp(destination, from: source)) { message in
       let interface: UInt32? = NetlinkAttribute(RTA_OIF.rawValue, in: message, after: rtmsg.self)?.number(UInt32.self)
-      let gateway: IPAddress? = NetlinkAttribute(RTA_GATEWAY.rawValue, in: message, after: rtmsg.self).flatMap {
-        IPAddress(bytes: $0.bytes)
-      }
+      let attribute: NetlinkAttribute? = NetlinkAttribute(RTA_GATEWAY.rawValue, in: message, after: rtmsg.self)
+      let gateway: IPAddress? = attribute.flatMap { IPAddress(bytes: $0.bytes) }
       return interface.map { NextHop(interfaceIndex: Int($0), gateway: gateway) }
     }
     return hops.first

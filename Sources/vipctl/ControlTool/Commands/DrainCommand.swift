@@ -56,8 +56,8 @@ struct DrainCommand: AsyncParsableCommand {
     if wait != nil, let obstacle = DrainProcedure.obstacleToWaiting(in: status) { throw failure(obstacle) }
     let request = HandoverRequest(
       client: daemon.client,
-      send: {
-        try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil, firstRequest: $0)
+      send: { first in
+        try await daemon.client.drain(for: duration?.duration, force: force, wait: wait != nil, firstRequest: first)
       },
       hints: \.resumeHintsForSuccessors)
     let success: HandoverRequest.Success = try await request.run(from: status)

@@ -96,8 +96,10 @@ struct KernelSettings {
       context.peers.flatMap(\.addresses).first(where: address.network(contains:)) ?? address.network
     let hasRoute: Bool = NextHop(to: asker, from: address.ip)?.interfaceIndex == card.index
     let ignoresOthers: Bool = [1, 2, 8].contains(effective("arp_ignore", card))
-    let answers: Bool = !ignoresOthers && (hasRoute || !filtersARP(card))
-    return answers || (hasRoute && filtersARP(owner))
+    let isFilteredOut: Bool = filtersARP(card) && !hasRoute
+    let answers: Bool = !ignoresOthers && !isFilteredOut
+    let silencesOwner: Bool = hasRoute && filtersARP(owner)
+    return answers || silencesOwner
   }
 
   private func filtersARP(_ card: HostInterface) -> Bool { effective("arp_filter", card) == 1 || isStrict(card) }

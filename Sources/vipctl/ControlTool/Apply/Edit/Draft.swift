@@ -60,7 +60,8 @@ struct Draft {
     if let present, !expendable.contains(present) { return "Your edit is kept as \(path)." }
     for name in SmallFile.names(in: directory) {
       let file: String = "\(directory)/\(name)"
-      let isCopy: Bool = SmallFile.head(file, limit: ClusterFile.maxSize + 1).map(expendable.contains) ?? false
+      let text: [UInt8]? = SmallFile.head(file, limit: ClusterFile.maxSize + 1)
+      let isCopy: Bool = expendable.contains { $0 == text }
       let isBackup: Bool = name.hasSuffix("~") && present != nil
       if isCopy || isBackup { unlink(file) }
     }

@@ -42,7 +42,8 @@ struct EditBase {
     for node in survey.nodes {
       let state: HostState = node.before
       digests[node.name] = state.digest
-      let isCurrent: Bool = state.digest == digest && (state.daemon == nil || state.isFileInEffect)
+      let needsReload: Bool = state.daemon != nil && !state.isFileInEffect
+      let isCurrent: Bool = state.digest == digest && !needsReload
       if members.contains(node.name), !isCurrent { isEverywhere = false }
     }
   }
