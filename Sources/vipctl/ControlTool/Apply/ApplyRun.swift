@@ -117,11 +117,7 @@ struct ApplyRun {
     guard let lines = survey.failures[name]?.flatMap(printableLines).uniqued else {
       return (["it runs, but no node's file names it any more (stop vipd there, or add `--skip \(name)`)"], true)
     }
-    if nodes.isAlive(name) || survey.responders.contains(name) { return (lines, true) }
-    if isMember, survey.refusers.contains(name) { return (lines, true) }
-    if isMember {
-      return (lines + ["if it is down, add `--skip \(name)`, and run `vipctl edit` when it is back"], true)
-    }
+    if isMember || survey.isUp(name) { return (survey.explanation(ofAbsent: name), true) }
     return (["is down, and keeps its old file (disable vipd there when it returns)"] + lines, false)
   }
 

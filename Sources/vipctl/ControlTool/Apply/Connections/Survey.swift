@@ -12,9 +12,9 @@ struct Survey {
   /// For each node that cannot be used, the reasons.
   private(set) var failures: [String: [String]] = [:]
   /// The nodes that are up, because vipctl has responded there.
-  private(set) var responders: Set<String> = []
+  private var responders: Set<String> = []
   /// The nodes for which ssh has found a host, but could not log in.
-  private(set) var refusers: Set<String> = []
+  private var refusers: Set<String> = []
   /// The removed nodes that have since joined another cluster.
   private(set) var departed: [String] = []
   /// The names of all nodes that a file has, including the skipped ones.
@@ -49,6 +49,16 @@ struct Survey {
       let names: [String] = named.map(\.name.rawValue).uniqued.filter { !known.contains($0) }
       entries = names.compactMap { name in named.first { $0.name.rawValue == name } }
     }
+  }
+
+  /// Whether a node that cannot be used is known to run.
+  func isUp(_ name: String) -> Bool { nodes.isAlive(name) || responders.contains(name) }
+
+  /// Why a node of the file cannot be used, and what to do if it may be down.
+  func explanation(ofAbsent name: String) -> [String] {
+    let lines: [String] = failures[name, default: []].flatMap(printableLines).uniqued
+    if isUp(name) || refusers.contains(name) { return lines }
+    return lines + ["if it is down, add `--skip \(name)`, and run `vipctl edit` when it is back"]
   }
 
   private func isThisHost(_ entry: Entry) -> Bool { !ownAddresses.isDisjoint(with: entry.addresses) }

@@ -85,12 +85,7 @@ struct EditBase {
   private static func confirmAbsences(in survey: Survey, of file: ClusterConfiguration, _ fleet: Fleet) throws {
     let absent: [String] = file.nodes.map(\.name.rawValue).filter { survey.failures[$0] != nil }
     guard !absent.isEmpty else { return }
-    for name in absent {
-      let isUp: Bool = survey.nodes.isAlive(name) || survey.responders.contains(name) || survey.refusers.contains(name)
-      let advice: [String] =
-        isUp ? [] : ["if it is down, add `--skip \(name)`, and run `vipctl edit` when it is back"]
-      fleet.console.say(survey.failures[name, default: []].flatMap(printableLines).uniqued + advice, about: [name])
-    }
+    for name in absent { fleet.console.say(survey.explanation(ofAbsent: name), about: [name]) }
     if survey.deniedNode != nil { fleet.console.say("No other node was tried, so they may have a newer file.") }
     fleet.console.say("A file that still needs \(absent.inWords) cannot be applied now.")
     guard try fleet.confirms("Edit anyway?") else { throw CommandFailure("no node was changed") }
