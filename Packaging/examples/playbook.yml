@@ -2,7 +2,7 @@
 # the other nodes stay unchanged. Put the package, vipd.yaml, and the cluster key next to this file. Generate the key only once:
 #
 #   (umask 077 && openssl rand -hex 32 >key)
-#   ansible-playbook --inventory swarm1,swarm2,swarm3 --extra-vars package=vipd_0.14.0_amd64.deb playbook.yml
+#   ansible-playbook --inventory swarm1,swarm2,swarm3 --extra-vars package=vipd_0.15.0_amd64.deb playbook.yml
 - name: Compare the cluster keys
   hosts: all
   become: true
