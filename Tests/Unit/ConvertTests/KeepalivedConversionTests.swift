@@ -472,6 +472,24 @@ struct KeepalivedConversionTests {
     #expect(routers?.map { $0.candidates[0].node.rawValue } == ["n1", "n3"])
   }
 
+  @Test(
+    "Another host's unicast_src_ip is reported at its instance, whichever host has it",
+    arguments: [(1, 2), (2, 1), (3, 1), (2, 3)], [false, true])
+  func foreignSource(hosts: (wrong: Int, owner: Int), hasCorrectInstance: Bool) {
+    let texts = (1...3).map { index in
+      let source = index == hosts.wrong ? hosts.owner : index
+      let second = instance(index).replacing("VI_1", with: "VI_2").replacing("_id 12", with: "_id 13")
+        .replacing("10.39", with: "10.40").replacing("src_ip 10.0.10.3\(index)", with: "src_ip 10.0.10.3\(source)")
+      return (hasCorrectInstance ? instance(index) : "") + second
+    }
+    let conversion = convert(texts)
+    let errors = conversion.findings.filter { $0.severity == .error }
+    let cause = "VI_2: on n\(hosts.wrong), its source address 10.0.10.3\(hosts.owner) is that of n\(hosts.owner)"
+    #expect(conversion.configuration == nil)
+    #expect(errors.map(\.place) == [KeepalivedPlace(file: "n\(hosts.wrong).conf", line: hasCorrectInstance ? 27 : 6)])
+    #expect(errors.allSatisfy { "\($0)".contains(cause) }, "\(errors)")
+  }
+
   @Test("IPv6 addresses beside an IPv4 election: version 3 for both, and a note to stop keepalived first")
   func bothFamilies() {
     let text = """

@@ -23,6 +23,7 @@ struct NodeFinder {
     self.givenAddresses = Dictionary(byNodeName, uniquingKeysWith: +)
     self.log = log
     for host in hosts { addNode(host, addresses: ownAddresses(of: host)) }
+    refuseSourcesOfOtherHosts()
     addGivenHosts()
     addUnicastPeers()
   }
@@ -30,6 +31,32 @@ struct NodeFinder {
   private var allInstances: [KeepalivedSettings.Instance] { hosts.flatMap(\.settings.instances) }
 
   private func hasHost(named name: String) -> Bool { hosts.contains { $0.name.rawValue == name } }
+
+  /// Refuses each instance that advertises from another host's address, as happens when a file is copied.
+  private func refuseSourcesOfOtherHosts() {
+    for source in allInstances.compactMap(\.source).uniqued {
+      let claimants: [SourceHost] = hosts.filter { host in host.settings.instances.contains { $0.source == source } }
+      guard let owner = likelyOwner(of: source, among: claimants) else { continue }
+      for host in claimants where host.name.rawValue != owner {
+        for instance in host.settings.instances where instance.source == source {
+          log.error(
+            "on \(host.name), its source address \(source) is that of \(owner) "
+              + "(write \(host.name)'s own address after unicast_src_ip or mcast_src_ip)", about: instance.name,
+            at: instance.place)
+        }
+      }
+    }
+  }
+
+  /// The host to which `--address` gives an address, or else the claimant whose file contradicts its claim least.
+  private func likelyOwner(of address: IPAddress, among claimants: [SourceHost]) -> String? {
+    func contradictions(_ host: SourceHost) -> Int {
+      let instances: [KeepalivedSettings.Instance] = host.settings.instances
+      return instances.count { $0.source != address } + instances.count { $0.peers.contains(address) }
+    }
+    let given: String? = givenAddresses.filter { $0.value.contains(address) }.keys.min()
+    return given ?? claimants.min { contradictions($0) < contradictions($1) }?.name.rawValue
+  }
 
   /// Adds the hosts that `--address` names, and that have no file.
   private mutating func addGivenHosts() {
