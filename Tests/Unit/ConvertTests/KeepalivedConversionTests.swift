@@ -490,6 +490,33 @@ struct KeepalivedConversionTests {
     #expect(errors.allSatisfy { "\($0)".contains(cause) }, "\(errors)")
   }
 
+  @Test(
+    "A Latin-1 letter is refused at its line if a check or a hook would get other bytes, and nowhere else",
+    arguments: [
+      ("track_script { a }", "vrrp_script a {\n script \"/bin/check café\"\n}", 6),
+      ("track_process { a }", "vrrp_track_process a {\n process café\n}", 6),
+      ("track_file { a }", "track_file a {\n file /run/café\n}", 6),
+      ("notify_master \"/bin/mail café\"", "", 20), ("notify \"/opt/café/notify\"", "", 20),
+      ("", "vrrp_script unused {\n script \"/bin/check café\"\n}", nil), ("# café", "! café", nil),
+      ("track_script { café }", "vrrp_script café {\n script /bin/true # café\n}", nil),
+      ("", "global_defs {\n notification_email_from café@example.com\n}", nil),
+    ] as [(String, String, Int?)])
+  func latin1(keys: String, more: String, line: Int?) {
+    let files = three(keys: keys, more: more)
+    let conversion = convert(files.map { String(decoding: $0.unicodeScalars.map { UInt8($0.value) }, as: UTF8.self) })
+    let errors = conversion.findings.filter { $0.severity == .error }
+    #expect(errors.map(\.place.line) == [line].compactMap(\.self))
+    #expect(errors.allSatisfy { $0.message.contains("not UTF-8") })
+    #expect((conversion.configuration == nil) == (line != nil))
+    #expect(convert(files).configuration != nil)
+  }
+
+  @Test("An instance's name in Latin-1 is refused only if a script gets it as an argument", arguments: [false, true])
+  func latin1Name(isArgument: Bool) {
+    let files = three(keys: isArgument ? "notify /bin/true" : "notify_master /bin/true")
+    #expect((convert(files.map { $0.replacing("VI_1", with: "caf\u{fffd}") }).configuration == nil) == isArgument)
+  }
+
   @Test("IPv6 addresses beside an IPv4 election: version 3 for both, and a note to stop keepalived first")
   func bothFamilies() {
     let text = """

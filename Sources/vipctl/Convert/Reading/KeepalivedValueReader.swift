@@ -41,7 +41,7 @@ struct KeepalivedValueReader {
     return user
   }
 
-  private static let roles: [String: ClusterConfiguration.Role] = [
+  static let roles: [String: ClusterConfiguration.Role] = [
     "notify_master": .active, "notify_backup": .backup, "notify_fault": .fault, "notify_stop": .stop,
   ]
 
