@@ -24,7 +24,7 @@ struct Vipctl: AsyncParsableCommand {
     commandName: "vipctl",
     abstract: "Inspect and control vipd, the virtual IP failover daemon.",
     discussion: """
-      Without a command, vipctl prints this node's status.
+      Without a command, vipctl prints this node's status. The manual begins at /usr/share/doc/vipd/README.md.
 
       Exit codes: 0 success; 1 failure, with the reason on standard error; 64 usage error. \
       `probe` has the exit codes of a monitoring plugin.

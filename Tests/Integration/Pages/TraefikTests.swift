@@ -72,7 +72,8 @@ struct TraefikTests {
       try node.perform("'\(Programs.beside("vipctl"))' init \(options)")
 
       let traefik = try await start(adding: [], until: "301 Moved")
-      let pointer = try #require(advice().first?.firstMatch(of: /under "(.*)" in the tutorial (\S+);/))
+      let pointer = try #require(
+        advice().first?.firstMatch(of: /under "(.*)" in the tutorial \/usr\/share\/doc\/vipd\/tutorials\/(\S+);/))
       let page = try #require(DocumentationPage.all().first { $0.name == pointer.2 })
       let section = try #require(page.text.split(separator: "\n#").first { $0.contains("# \(pointer.1)\n") })
       let flags = section.matches(of: /\n +- (--\S+)/).map { String($0.1) }

@@ -33,7 +33,7 @@ extension ClusterConfiguration {
       },
       Key(
         "alerts", example: #"[{http: {url: "https://ntfy.sh/my-cluster", body: "${status}"}}]"#,
-        "A list of requests and programs. Normally, one node sends the cluster's status to each, 15 s after it has changed. The guide Monitoring.md has the exceptions."
+        "A list of requests and programs. Normally, one node sends the cluster's status to each, 15 s after it has changed. /usr/share/doc/vipd/guides/Monitoring.md has the exceptions."
       ) { node, cluster in
         cluster.alerts = try node.readElements(Program.alertKeys.read)
       },

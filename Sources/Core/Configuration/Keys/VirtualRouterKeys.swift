@@ -79,7 +79,7 @@ extension ClusterConfiguration.VirtualRouterEntry {
       Key(
         "routes", \.routes, .list(of: Format(read: Route.keys.read, write: Route.keys.inline)),
         example: "[{to: default, via: 10.0.10.1}]",
-        "Routes that are installed and removed with the addresses. Some outlive a killed vipd; see the guide Hooks.md."
+        "Routes that are installed and removed with the addresses. Some outlive a killed vipd; see /usr/share/doc/vipd/guides/Hooks.md."
       ),
       Key(
         "notify", \.notify, .programs, example: "[/usr/local/bin/on-transition]",

@@ -88,7 +88,8 @@ extension ClusterConfiguration.HTTPCheck {
     if statuses.contains(404...404) { advice += "; remove 404 from `status`" }
     if direct.service != service { advice += "; use port \(site.service.port) in the virtual router's `verify`" }
     guard target == "/ping" else { return advice }
-    let settings = "the settings under \"If you already run Traefik\" in the tutorial SwarmManagers.md"
+    let tutorial: String = "/usr/share/doc/vipd/tutorials/SwarmManagers.md"
+    let settings: String = "the settings under \"If you already run Traefik\" in the tutorial \(tutorial)"
     return "if this is Traefik, keep the check, and give Traefik all of \(settings); otherwise, \(advice)"
   }
 

@@ -128,7 +128,7 @@ extension TrackerReport {
   private static let maxCounterAge: Duration = .seconds(5)
 
   /// Where the guide has a `location` for nginx that reaches the application.
-  public static let loginAdvice: String = "see \"Check past a login\" in the guide HealthChecks.md"
+  public static let loginAdvice: String = "see \"Check past a login\" in /usr/share/doc/vipd/guides/HealthChecks.md"
 
   /// What to change if the check itself is wrong; nil unless the server has rejected it. Other nodes get only the first
   /// 200 characters.

@@ -11,8 +11,9 @@ struct DrainCommand: AsyncParsableCommand {
     abstract: "Move this node's addresses to other nodes, for maintenance.",
     discussion: """
       The successor first repeats its health checks, which usually takes a second or two. If it is ready, it takes the \
-      addresses, and this node serves until then. Otherwise nothing changes, and the command says why. The guide \
-      Maintenance.md has a table of the reasons. A reboot usually follows a drain, so the cluster file on disk must be usable too.
+      addresses, and this node serves until then. Otherwise nothing changes, and the command says why. There is a \
+      table of the reasons in /usr/share/doc/vipd/guides/Maintenance.md. A reboot usually follows a drain, so the cluster file on \
+      disk must be usable too.
 
       A drained node takes an address only if no node holds it, and does not replace an unhealthy holder. The drain lasts \
       until `vipctl resume`, or until the host boots. With --for, it lasts for that time, also across a reboot.

@@ -119,7 +119,7 @@ enum KeepalivedKeywords {
       "quorum_max param_match down_timer_adverts vrrp_down_timer_adverts dont_track_primary"
     ),
     (
-      .warning, "vipd sends mail through `alerts` (the guide Monitoring.md has the script)",
+      .warning, "vipd sends mail through `alerts` (/usr/share/doc/vipd/guides/Monitoring.md has the script)",
       "smtp_alert smtp_alert_vrrp"
     ),
     (

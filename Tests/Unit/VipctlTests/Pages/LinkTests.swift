@@ -52,6 +52,19 @@ import Testing
     }
   }
 
+  @Test("Help texts and messages name a page by its path in the package")
+  func pagesInMessages() throws {
+    let sources = try Self.files(in: "Sources").filter { $0.hasSuffix(".swift") }
+    let lines = try sources.flatMap { try text(of: $0).split(separator: "\n") }
+    let code = lines.filter { $0.contains(".md") && !$0.drop(while: \.isWhitespace).hasPrefix("//") }
+    let named = code.flatMap { $0.matches(of: #/[\w/]+\.md\b/#) }.map { String($0.output) }
+    let installed = try Self.pages().map {
+      $0.replacing(#/^(\.|Packaging/Documentation)//#, with: "/usr/share/doc/vipd/")
+    }
+    #expect(!named.isEmpty)
+    #expect(named.filter { !installed.contains($0) } == [])
+  }
+
   @Test("Each picture is on a page")
   func picturesAreShown() throws {
     let shown = try Self.pages().flatMap(targets)
