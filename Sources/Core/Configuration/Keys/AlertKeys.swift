@@ -27,5 +27,5 @@ extension ClusterConfiguration.Program {
 extension ClusterConfiguration.Request {
   static let alertKeys = mapping(
     at: "alerts.http", title: "Alert request options", placeholders: alertPlaceholders,
-    exampleBody: #"'{"text": "${status}"}'"#)
+    exampleURL: "https://ntfy.sh/my-cluster", exampleBody: #"'{"text": "${status}"}'"#)
 }

@@ -3,17 +3,19 @@
 extension ClusterConfiguration.Request {
   static let keys = mapping(
     at: "virtual_routers.notify.http", title: "Webhook options", placeholders: placeholders,
-    exampleBody: #"'{"text": "${node} holds ${address}"}'"#)
+    exampleURL: "https://api.example.com/assign", exampleBody: #"'{"server": "${node}", "ip": "${address}"}'"#)
 
   /// The keys of a request in which vipd fills in these placeholders.
-  static func mapping(at path: String, title: String, placeholders: [String], exampleBody: String) -> Mapping<Self> {
+  static func mapping(at path: String, title: String, placeholders: [String], exampleURL: String, exampleBody: String)
+    -> Mapping<Self>
+  {
     Mapping(
       path: path, title: title,
       defaults: Self(url: .init(.init(host: "", port: 80))),
       keys: [
         Key(
           "url", \.url, ClusterConfiguration.HTTPCheck.urlFormat, isRequired: true,
-          example: "https://ntfy.sh/my-cluster",
+          example: exampleURL,
           "The URL. Its path, the headers, and the body may have placeholders: \(placeholders.map { "`${\($0)}`" }.joined(separator: ", ")), "
             + "`${secret}`, and the names in `values`."),
         Key(
