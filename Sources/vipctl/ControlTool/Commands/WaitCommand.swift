@@ -6,7 +6,7 @@ import TextOutput
 /// vipctl wait: returns when the next node may be taken away.
 struct WaitCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    commandName: "wait", abstract: "Wait until it is safe to take down another node.",
+    commandName: "wait", abstract: "Wait until the addresses can do without another node.",
     discussion: """
       Run it between the nodes of a rolling reboot or upgrade. All nodes repeat their health checks and probes. The command \
       says what it waits for, and returns once the new results show that:
@@ -16,9 +16,12 @@ struct WaitCommand: AsyncParsableCommand {
       - each address with several nodes has a ready successor;
       - no node has an invalid or refused cluster file on its disk.
 
-      A third node may be drained or down. With --url, the command cannot ask for new results, and waits for the next regular ones.
+      A third node may be drained or down, because the command answers only for the addresses. It does not count a \
+      Swarm's quorum, so run `docker node ls` before you take a manager down.
 
-      Exit codes: 0 another node may go down; 1 the timeout has passed, or vipd cannot be asked; 64 usage error.
+      With --url, the command cannot ask for new results, and waits for the next regular ones.
+
+      Exit codes: 0 the addresses are ready; 1 the timeout has passed, or vipd cannot be asked; 64 usage error.
       """)
   /// A healthy cluster takes this long to repeat its checks.
   private static let usualTime: Duration = .seconds(3)
