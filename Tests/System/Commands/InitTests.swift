@@ -69,6 +69,7 @@ struct InitTests {
       let result = try initialize(arguments, on: testbed["n1"])
       #expect(result.status.isSuccess, "\(result)")
       let text = try testbed["n1"].shell("cat /run/new/vipd.yaml")
+      #expect(text.contains("`vipctl edit`") && result.output.contains("`vipctl edit`"))
       let linesWithWarning = /next two lines.*filter source addresses.*\n.*\n +connections: keep.*\n +interval:/
       #expect(text.contains(linesWithWarning) == keepsConnections)
       let written = Configuration.ClusterFile.parse(text: text, fileName: "f")

@@ -234,6 +234,7 @@ struct InitCommand: AsyncParsableCommand {
     }
     return text
       + step("On every node, check the host, and start vipd:", ["vipctl doctor", "systemctl enable --now vipd"])
+      + step("From then on, change the file with `vipctl edit`, which tries each change on all nodes first.", [])
   }
 
   private func firewallStep(_ opening: FirewallOpening) -> String {

@@ -59,7 +59,7 @@ struct StarterFile {
 
   private var linesUpToTrack: [String] {
     let header = [
-      "# The same file belongs on every node. `vipctl explain KEY` describes a key, and `vipctl check` checks the file.",
+      "# Every node has this file, and `vipctl edit` changes it on all of them. `vipctl explain KEY` describes a key.",
       "cluster: \(cluster.yaml)",
       "",
       "# In order of preference. Each host finds its own entry by its address.",
