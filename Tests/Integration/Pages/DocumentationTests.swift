@@ -32,7 +32,7 @@ struct DocumentationTests {
       let reader = try PageReader(testbed, .keepalived)
       try await reader.prepare()
       for node in testbed.nodes { try node.perform("chmod 600 /etc/keepalived/keepalived.conf") }
-      for command in page.commands {
+      for command in page.commands where command.environment == "keepalived" {
         try await reader.type(command, of: page)
         if command.text.hasPrefix("vipctl apply") {
           #expect(try testbed[command.host].shell("stat --format %U:%G:%a /etc/vipd/vipd.yaml") == "root:vipd:640\n")

@@ -16,11 +16,13 @@ struct PageReader {
     case example
     /// A Swarm with the images of traefik-stack.yaml, and neither vipd nor keepalived.
     case managers
+    /// vipd, with the conversion of the example keepalived.conf, beside stubs for dockerd and Traefik.
+    case migrated
 
     var layout: TestbedLayout {
       let (prefix, count, base) =
         switch self {
-        case .vipd, .example, .managers, .swarm: ("swarm", 3, 30)
+        case .vipd, .example, .managers, .migrated, .swarm: ("swarm", 3, 30)
         case .keepalived: ("lb", 3, 30)
         case .compose: ("dns", 2, 30)
         case .nginx: ("web", 2, 10)
@@ -57,7 +59,7 @@ struct PageReader {
       let place = "\(page.name):\(command.line): \(host): \(command.text)"
       var last: CommandResult?
       func isAnswered() throws -> Bool {
-        let result = try run(command.text, on: host)
+        let result = try command.text == "vipctl edit" ? edit(as: page, on: host) : run(command.text, on: host)
         last = result
         // The doctor's exit status depends on what it finds.
         return command.isAnswered(by: result.output) && (result.status.isSuccess || command.text == "vipctl doctor")
@@ -83,6 +85,14 @@ struct PageReader {
       \(line)
       """
     return try testbed[host].run("bash", ["-c", script])
+  }
+
+  /// Runs `vipctl edit` at a terminal, makes the file look like the page's, and accepts the plan.
+  private func edit(as page: DocumentationPage, on host: String) throws -> CommandResult {
+    try testbed[host].write(DocumentationPage.block(of: page.name, with: "verify: {"), toRun: "edited.yaml")
+    let answer = "for try in $(seq 600); do grep -qs 'Apply it' screen && break; sleep 0.1; done; echo y"
+    let terminal = "VISUAL='cp /run/edited.yaml' script --quiet --flush --return --command 'vipctl edit' screen"
+    return try run("{ \(answer); } | \(terminal)", on: host)
   }
 
   @discardableResult
@@ -122,8 +132,8 @@ struct PageReader {
     for node in testbed.nodes {
       try doctor.makeConfigurationPrivate(on: node.name)
       // A tutorial must tell its reader to make the key.
-      if ![.vipd, .example].contains(environment) { try node.removeKey() }
-      if [.nginx, .keepalived, .managers].contains(environment) { try node.addAccounts() }
+      if ![.vipd, .example, .migrated].contains(environment) { try node.removeKey() }
+      if [.nginx, .keepalived, .managers, .migrated].contains(environment) { try node.addAccounts() }
       try doctor.standIn("systemctl", on: node.name, Self.serviceManager)
       try doctor.standIn("apt-get", on: node.name, Self.packageManager)
       try doctor.standIn("scp", on: node.name, #"[ "$1" != -r ] || shift; echo "$1 $2" >>/run/copies"#)
@@ -137,6 +147,7 @@ struct PageReader {
       for node in testbed.nodes { try await node.startStubsOfSwarmExample() }
       try await prepareDaemons(file: DocumentationPage.readmeFile(), port: 80)
     case .managers: try await prepareManagers()
+    case .migrated: try await prepareMigration()
     case .keepalived: try await prepareKeepalived()
     case .nginx: try await prepareNginx()
     case .swarm: try await prepareSwarm()
@@ -215,6 +226,25 @@ struct PageReader {
     }
   }
 
+  /// The state after the migration's step 6.
+  private func prepareMigration() async throws {
+    for node in testbed.nodes {
+      try await node.startStubsOfSwarmExample()
+      for name in ["dockerd", "traefik"] { try startProcess(named: name, on: node) }
+    }
+    let example = "\(Repository.root)/Packaging/examples/keepalived.conf".shellWord
+    let files = testbed.nodes.map { "\($0.name)=\(example)" }.joined(separator: " ")
+    let findings = try require("vipctl convert \(files) --cluster swarm-prod --output vipd.yaml", on: "swarm1")
+    #expect(findings.contains(#""For a Swarm" in /usr/share/doc/vipd/tutorials/FromKeepalived.md"#))
+    try await prepareDaemons(file: require("sed '/version: 2/d' vipd.yaml", on: "swarm1"), port: 80)
+  }
+
+  /// Starts a process that `pgrep` accepts as this program.
+  private func startProcess(named name: String, on node: TestbedNode) throws {
+    try node.require("sh", ["-c", "mkdir -p /run/bin && cp /usr/bin/perl /run/bin/\(name)"])
+    try node.spawn("/run/bin/\(name)", ["-e", "sleep"])
+  }
+
   private func prepareKeepalived() async throws {
     for (index, node) in testbed.nodes.enumerated() {
       let text = """
@@ -244,9 +274,7 @@ struct PageReader {
 
         """
       try node.require("sh", ["-c", "mkdir -p /etc/keepalived && cat >/etc/keepalived/keepalived.conf"], input: text)
-      // A process that the check accepts as the proxy.
-      try node.require("sh", ["-c", "mkdir -p /run/bin && cp /usr/bin/perl /run/bin/haproxy"])
-      try node.spawn("/run/bin/haproxy", ["-e", "sleep"])
+      try startProcess(named: "haproxy", on: node)
       try require("systemctl start keepalived", on: node.name)
     }
     try await eventually(within: .seconds(30), "keepalived on the first host holds the address") {

@@ -28,8 +28,8 @@ import VRRP
 
   /// `Packaging/rehearse` and the tutorial's screenshot use that example too.
   @Test(
-    "The Swarm example is the file of the README and of the first tutorial, plus its two optional lines",
-    arguments: ["README.md", "Packaging/Documentation/tutorials/SwarmManagers.md"])
+    "The Swarm example is the file of the README and of the tutorials, plus the two optional lines",
+    arguments: ["README.md"] + ["SwarmManagers", "FromKeepalived"].map { "Packaging/Documentation/tutorials/\($0).md" })
   func isTheSame(page: String) throws {
     let text = try String(contentsOfFile: "\(Repository.root)/\(page)", encoding: .utf8)
     let lines = text.split(separator: "\n")

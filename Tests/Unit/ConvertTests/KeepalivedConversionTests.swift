@@ -517,6 +517,20 @@ struct KeepalivedConversionTests {
     #expect((convert(files.map { $0.replacing("VI_1", with: "caf\u{fffd}") }).configuration == nil) == isArgument)
   }
 
+  @Test(
+    "A check of Docker points to the tutorial's step for a Swarm",
+    arguments: [
+      ("script", "script \"/usr/bin/pgrep dockerd\"", true), ("script", "script \"systemctl is-active docker\"", true),
+      ("process", "process dockerd", true), ("script", "script \"/usr/bin/pgrep haproxy\"", false),
+      ("process", "process nginx", false),
+    ])
+  func swarmStep(kind: String, line: String, isNamed: Bool) {
+    let block = kind == "script" ? "vrrp_script" : "vrrp_track_process"
+    let conversion = convert(three(keys: "track_\(kind) { a }", more: "\(block) a {\n \(line)\n}"))
+    #expect(conversion.configuration != nil)
+    #expect(conversion.findings.contains { $0.message.contains("For a Swarm") } == isNamed)
+  }
+
   @Test("IPv6 addresses beside an IPv4 election: version 3 for both, and a note to stop keepalived first")
   func bothFamilies() {
     let text = """

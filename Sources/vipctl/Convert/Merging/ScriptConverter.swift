@@ -83,6 +83,7 @@ struct ScriptConverter {
     let inspection = inspector.inspect(
       .init(command: command, user: user, file: script.place.file, mainFile: settings.mainFile, isTracker: true))
     let texts = inspection.texts
+    log.noteSwarmChecks(ifDockerIsIn: texts, at: script.place)
     let mistakes: [ShellLineMistake?] =
       [ShellLineMistake(in: words)]
       + texts.dropFirst().filter { $0.contains("curl") }.map { ShellLineMistake(inLine: $0, isPOSIX: false) }

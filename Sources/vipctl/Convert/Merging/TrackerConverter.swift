@@ -154,6 +154,7 @@ struct TrackerConverter {
   }
 
   private func tracker(_ name: TrackerName, for process: KeepalivedSettings.Process, weight: Int) -> Tracker {
+    log.noteSwarmChecks(ifDockerIsIn: process.command, at: process.place)
     let matchesCommandLine = process.isFullCommand || process.command.count > 1
     if matchesCommandLine {
       log.warning(
@@ -188,5 +189,15 @@ struct TrackerConverter {
     var tracker = Tracker(name: name, kind: .script(check), weight: 0)
     tracker.user = "root"
     return tracker
+  }
+}
+
+extension FindingLog {
+  /// A check of Docker suggests a Swarm, for which vipd has better checks than a conversion can write.
+  func noteSwarmChecks(ifDockerIsIn texts: [String], at place: KeepalivedPlace) {
+    guard texts.contains(where: { $0.contains("docker") }) else { return }
+    note(
+      "if the hosts are Swarm managers, finish with \"For a Swarm\" in /usr/share/doc/vipd/tutorials/FromKeepalived.md, "
+        + "because this check can pass on a manager that has lost its Swarm", at: place)
   }
 }
