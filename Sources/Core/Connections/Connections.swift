@@ -239,11 +239,13 @@ extension Connections {
 
   /// Stops holding an address, and keeps its connections. They are kept after a stall or a lost link too, because this
   /// node may hold the address again in a moment.
+  ///
+  /// Forwarding to the predecessor stays until it expires. The kernel has the address for a moment longer, and would
+  /// otherwise reset the predecessor's connections.
   private mutating func release(_ address: IPAddress, at now: Instant) {
     held.remove(address)
     let isPlanned = handovers.remove(address) != nil
     guard addressStates[address]?.isHolder == true else { return }
-    predecessors[address] = nil
     addressStates[address] = AddressState(phase: .keeping, since: now, lastUsefulAt: now)
     nextDump = nextDump.map { min($0, now + Renewals.validity) }
     if !isPlanned, !own.connections.contains(where: { $0.address == address }) { abandon(address, at: now) }
