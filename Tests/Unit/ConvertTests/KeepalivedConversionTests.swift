@@ -484,10 +484,22 @@ struct KeepalivedConversionTests {
     }
     let conversion = convert(texts)
     let errors = conversion.findings.filter { $0.severity == .error }
-    let cause = "VI_2: on n\(hosts.wrong), its source address 10.0.10.3\(hosts.owner) is that of n\(hosts.owner)"
+    let cause = "VI_2: n\(hosts.wrong) advertises from 10.0.10.3\(hosts.owner), which is also given to n\(hosts.owner)"
     #expect(conversion.configuration == nil)
     #expect(errors.map(\.place) == [KeepalivedPlace(file: "n\(hosts.wrong).conf", line: hasCorrectInstance ? 27 : 6)])
     #expect(errors.allSatisfy { "\($0)".contains(cause) }, "\(errors)")
+  }
+
+  @Test("If the files do not show which host has the wrong source address, the errors name each possible cause")
+  func sharedSource() throws {
+    func errors(_ texts: [String], addresses: [String: [IPAddress]] = [:]) -> [String] {
+      convert(texts, addresses: addresses).findings.filter { $0.severity == .error }.map(\.description)
+    }
+    let copied = errors([instance(1), instance(1), instance(3)])
+    #expect(copied.map { $0.prefix(9) } == ["n1.conf:6", "n2.conf:6"])
+
+    let mistyped = errors(three(), addresses: ["n2": [try #require(IPAddress("10.0.10.31"))]])
+    #expect(mistyped.count == 1 && mistyped.allSatisfy { $0.contains("given to n2") && $0.contains("--address") })
   }
 
   @Test(

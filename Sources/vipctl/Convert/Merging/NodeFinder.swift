@@ -23,8 +23,8 @@ struct NodeFinder {
     self.givenAddresses = Dictionary(byNodeName, uniquingKeysWith: +)
     self.log = log
     for host in hosts { addNode(host, addresses: ownAddresses(of: host)) }
-    refuseSourcesOfOtherHosts()
     addGivenHosts()
+    refuseSharedSources()
     addUnicastPeers()
   }
 
@@ -32,30 +32,30 @@ struct NodeFinder {
 
   private func hasHost(named name: String) -> Bool { hosts.contains { $0.name.rawValue == name } }
 
-  /// Refuses each instance that advertises from another host's address, as happens when a file is copied.
-  private func refuseSourcesOfOtherHosts() {
+  /// Refuses a source address that another host has too, as happens when a file is copied. The error is at the instances
+  /// of the host whose file contradicts that address most.
+  private func refuseSharedSources() {
     for source in allInstances.compactMap(\.source).uniqued {
+      let users: [NodeName] = nodes.filter { $0.addresses.contains(source) }.map(\.name)
+      guard users.count > 1 else { continue }
       let claimants: [SourceHost] = hosts.filter { host in host.settings.instances.contains { $0.source == source } }
-      guard let owner = likelyOwner(of: source, among: claimants) else { continue }
-      for host in claimants where host.name.rawValue != owner {
+      let maxContradictions: Int? = claimants.map { contradictions(of: source, on: $0) }.max()
+      for host in claimants where contradictions(of: source, on: host) == maxContradictions {
+        let others: String = users.filter { $0 != host.name }.map(\.rawValue).inWords
         for instance in host.settings.instances where instance.source == source {
           log.error(
-            "on \(host.name), its source address \(source) is that of \(owner) "
-              + "(write \(host.name)'s own address after unicast_src_ip or mcast_src_ip)", about: instance.name,
-            at: instance.place)
+            "\(host.name) advertises from \(source), which is also given to \(others) "
+              + "(correct unicast_src_ip or mcast_src_ip, or --address)", about: instance.name, at: instance.place)
         }
       }
     }
   }
 
-  /// The host to which `--address` gives an address, or else the claimant whose file contradicts its claim least.
-  private func likelyOwner(of address: IPAddress, among claimants: [SourceHost]) -> String? {
-    func contradictions(_ host: SourceHost) -> Int {
-      let instances: [KeepalivedSettings.Instance] = host.settings.instances
-      return instances.count { $0.source != address } + instances.count { $0.peers.contains(address) }
-    }
-    let given: String? = givenAddresses.filter { $0.value.contains(address) }.keys.min()
-    return given ?? claimants.min { contradictions($0) < contradictions($1) }?.name.rawValue
+  /// How often a host's file treats an address as another host's: as a peer, or by advertising from a different one.
+  private func contradictions(of address: IPAddress, on host: SourceHost) -> Int {
+    let instances: [KeepalivedSettings.Instance] = host.settings.instances
+    let otherSources: Int = instances.compactMap(\.source).count { $0.family == address.family && $0 != address }
+    return otherSources + instances.count { $0.peers.contains(address) }
   }
 
   /// Adds the hosts that `--address` names, and that have no file.
