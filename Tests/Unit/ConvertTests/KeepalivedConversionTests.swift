@@ -503,12 +503,14 @@ struct KeepalivedConversionTests {
   }
 
   @Test(
-    "A Latin-1 letter is refused at its line if a check or a hook would get other bytes, and nowhere else",
+    "A Latin-1 letter is refused at its line if a check, a hook, or a key would get other bytes, and nowhere else",
     arguments: [
       ("track_script { a }", "vrrp_script a {\n script \"/bin/check café\"\n}", 6),
       ("track_process { a }", "vrrp_track_process a {\n process café\n}", 6),
       ("track_file { a }", "track_file a {\n file /run/café\n}", 6),
       ("notify_master \"/bin/mail café\"", "", 20), ("notify \"/opt/café/notify\"", "", 20),
+      ("auth_hmac {\n key 1 café-0123456789-0123456789-0123456789\n active_key 1\n}", "", 21),
+      ("track_script { a }", "vrrp_script a {\n script /bin/check café\n}", nil),
       ("", "vrrp_script unused {\n script \"/bin/check café\"\n}", nil), ("# café", "! café", nil),
       ("track_script { café }", "vrrp_script café {\n script /bin/true # café\n}", nil),
       ("", "global_defs {\n notification_email_from café@example.com\n}", nil),

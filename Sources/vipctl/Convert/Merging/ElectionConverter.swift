@@ -53,9 +53,8 @@ struct ElectionConverter {
       log.cannotShareElection(of: router, because: "vipd has `signing` instead of AH")
       return nil
     }
-    let replacementCharacter: Character = "\u{fffd}"
     guard let text = String(validating: bytes, as: UTF8.self), let password = SimplePassword(text),
-      !password.text.contains(replacementCharacter)
+      !password.text.hasUndecodedBytes
     else {
       log.cannotShareElection(of: router, because: "the password's 8 bytes are not UTF-8")
       return nil

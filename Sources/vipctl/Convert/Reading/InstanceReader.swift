@@ -203,6 +203,9 @@ struct InstanceReader {
 
   private func key(_ line: KeepalivedStatement) -> SigningEntry.Source? {
     let text = line.arguments.dropFirst().first ?? ""
+    if text.hasUndecodedBytes {
+      log.error("this line is not UTF-8, so vipd would get another key (write its bytes after `hex:`)", at: line.place)
+    }
     if let name = text.wholeMatch(of: credentialPath)?.output.1 {
       log.warning(
         "copy its LoadCredential= line to vipd's unit (systemctl edit vipd)", about: String(name),

@@ -324,6 +324,11 @@ private func trimmed(_ text: Substring) -> Substring {
   return front[...last]
 }
 
+extension String {
+  /// Whether the file had bytes here that are not UTF-8. Decoding has replaced them by U+FFFD.
+  var hasUndecodedBytes: Bool { unicodeScalars.contains("\u{fffd}") }
+}
+
 extension Character {
   /// Whether keepalived separates words here. It reads bytes, so a no-break space is a letter.
   var isKeepalivedSpace: Bool { isASCII && isWhitespace }

@@ -39,15 +39,16 @@ struct KeepalivedReader {
   }
 
   /// Refuses the lines whose text must reach a program or the kernel unchanged, and that a cluster file cannot hold.
-  ///
-  /// Decoding has replaced each byte that is not UTF-8 by U+FFFD.
   private func requireUTF8(in block: KeepalivedStatement) {
     var lines: [KeepalivedStatement] = block.lines.filter { line in
       ["script", "process", "file", "notify"].contains(line.keyword) || KeepalivedValueReader.roles[line.keyword] != nil
     }
     // The script of `notify` gets the block's name as an argument.
     if lines.contains(where: { $0.keyword == "notify" }) { lines.append(block) }
-    for line in lines where line.words.contains(where: { $0.unicodeScalars.contains("\u{fffd}") }) {
+    for line in lines {
+      // keepalived ignores what follows a command without quotes.
+      let used: ArraySlice<String> = line.keyword == "process" ? line.arguments : line.arguments.prefix(1)
+      guard used.contains(where: \.hasUndecodedBytes) else { continue }
       log.error(
         "this line is not UTF-8, but perhaps Latin-1, so the cluster file cannot have the same bytes "
           + "(save it as UTF-8; if a program needs these very bytes, pass them in a script)", at: line.place)
