@@ -211,12 +211,14 @@ struct ConnectionsTests {
     #expect(cluster.tickles.isEmpty)
   }
 
-  @Test("A node that yields after a false alarm forwards for as long as its kernel has the address", arguments: [0, 1])
-  func forwardingUntilRemoval(ownConnections: Int) {
+  @Test(
+    "A node that yields after a false alarm forwards for as long as its kernel has the address",
+    arguments: [true, false])
+  func forwardingUntilRemoval(isPlanned: Bool) {
     var cluster = ListCluster(open: 1...1)
     cluster.takeOver(by: 1)
-    for port in 0..<ownConnections { cluster.tell(1, .tracked(connection(100 + port), isOpen: true)) }
-    cluster.tell(1, .willHandOver([virtual]), .willRemove([virtual]))
+    if isPlanned { cluster.tell(1, .willHandOver([virtual])) }
+    cluster.tell(1, .willRemove([virtual]))
     #expect(cluster.rules[1].predecessors == [virtual: host(0)])
     #expect(cluster.rules[1].elsewhere == [connection(1): host(0)])
     cluster.run(for: .seconds(5))
