@@ -10,7 +10,7 @@ import RouterTypes
 /// Remembers on which uplinks the host has had a default route of its own since its boot, and which of those are gone.
 ///
 /// A route is the host's own in any role, unless it may follow a virtual address: it is one of vipd's `routes`, its
-/// gateway is only in a virtual address's network, or a holder's hook may have added it.
+/// gateway is only in the network of an address that the host holds, or a holder's hook may have added it.
 public struct DefaultRouteWatch: Sendable {
   private(set) var known: Set<Uplink>
   private(set) var gaps: [Uplink: RouteGap]
@@ -72,8 +72,10 @@ public struct DefaultRouteWatch: Sendable {
   {
     evidenceBegin = lastLookup
     unrouted = Set(routes.filter { $0.value == .missing }.keys)
-    let virtual: [InterfaceAddress] = routers.configurations.flatMap(\.addresses).map(\.address)
-    let mayHookAdd: Bool = routers.indices.contains { routers[$0].mayHaveRoutesOfHooks(on: host, at: now) }
+    let held: [VirtualRouterConfiguration] = routers.indices.filter { routers[$0].isRecentHolder(on: host, at: now) }
+      .map { routers[$0].configuration }
+    let virtual: [InterfaceAddress] = held.flatMap(\.addresses).map(\.address)
+    let mayHookAdd: Bool = held.contains { $0.hookTimeout != nil }
     let destinations: [InterfaceAddress] = routers.configurations.flatMap(\.routes).map(\.destination)
     let mayHookDelete: Bool = haveHooksEnded || routers.indices.contains { routers[$0].runsStandbyHooks }
     haveHooksEnded = false
@@ -118,9 +120,8 @@ extension DefaultRoute {
 }
 
 extension RouterController {
-  /// Whether it has hooks, and is the holder, or was so recently that they may not have removed its routes yet.
-  fileprivate func mayHaveRoutesOfHooks(on host: HostInterfaces, at now: Instant) -> Bool {
-    guard configuration.hookTimeout != nil else { return false }
+  /// Whether it is the holder, or was so recently that routes which follow its addresses may still exist.
+  fileprivate func isRecentHolder(on host: HostInterfaces, at now: Instant) -> Bool {
     if let yieldedAt = roleHistory.yieldedAt, now - yieldedAt < PeerTiming.gracePeriod { return true }
     return isActive || binding.places.contains(where: host.present.has)
   }

@@ -48,6 +48,21 @@ struct UplinkTests {
     }
   }
 
+  @Test("A standby's route is watched, even if the host has no address of its own in the gateway's network")
+  func gatewayBehindLinkRoute() async throws {
+    let file = ClusterFile(addresses: ["{address: 198.51.100.2/29, interface: eth0}"])
+    try await Cluster.with(file, on: .lan(nodes: 2), daemons: false) { cluster in
+      for node in cluster.testbed.nodes {
+        try node.perform("ip route add 198.51.100.0/29 dev eth0", "ip route add default via 198.51.100.1")
+      }
+      try cluster.startAll()
+      try await cluster.awaitStatus(on: "n1", saying: "OK, ", "n2, ready")
+      try cluster["n2"].perform("ip route del default")
+      let drain = try cluster.vipctl("drain", on: "n1")
+      #expect(drain.status == .exited(1) && drain.output.contains("has lost its default route"), "\(drain)")
+    }
+  }
+
   @Test("The holder announces again when a second card in the network goes down, and the doctor names arp_ignore")
   func twoCards() async throws {
     var layout = TestbedLayout.lan(nodes: 2)
