@@ -94,7 +94,7 @@ final class Reloader {
       if loaded.digest != accepted.digest {
         context.reporter.recordFile(historyLines(of: plan, for: loaded, by: request.author), on: plan.node)
       }
-      apply(loaded, withholding: Set(withheld.map(\.address)))
+      apply(loaded, withholding: Set(withheld.map(\.address)), isRollback: request.isRollback)
       if !findings.isEmpty { driver.submit(.cede(Set(findings.map(\.address)))) }
       context.reporter.announce(.configuration, "\(source.path) applied: \(message)")
       await driver.waitForKernel()
@@ -168,7 +168,8 @@ final class Reloader {
     context.record(.tried(file, isRefused: !plan.refusals.isEmpty, inUse: Set(findings.map(\.address))))
   }
 
-  /// Runs the file's new checks, and works out what it would do. ``apply(_:withholding:)`` or ``endTrial()`` must follow.
+  /// Runs the file's new checks, and works out what it would do. ``apply(_:withholding:isRollback:)`` or ``endTrial()``
+  /// must follow.
   ///
   /// - Throws: If the running daemon cannot apply the file, even by force.
   private nonisolated(nonsending) func trial(
@@ -314,9 +315,9 @@ final class Reloader {
     context.reporter.publish(.configuration, "\(message) \(ProgramOutput.quoted(reason))")
   }
 
-  private func apply(_ loaded: LoadedConfiguration, withholding addresses: Set<IPAddress>) {
+  private func apply(_ loaded: LoadedConfiguration, withholding addresses: Set<IPAddress>, isRollback: Bool) {
     context.use(loaded)
-    context.record(.applied(loaded.cluster, withholding: addresses))
+    context.record(.applied(loaded.cluster, withholding: addresses, isRollback: isRollback))
     prober.recordReload()
     driver.batch {
       if accepted.key.keys != driver.node.members.keys { driver.submit(.keys(accepted.key.keys)) }

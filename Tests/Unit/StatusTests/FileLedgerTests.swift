@@ -64,6 +64,16 @@ struct FileLedgerTests {
     #expect(ledger.restartOutlook == .appliesUntriedFile && ledger.addressesInUse == [])
   }
 
+  @Test("A refusal still counts if a rollback has undone its forced file, and has left that on disk")
+  func forcedRollback() throws {
+    let edit = try Self.file(39, 77)
+    let ledger = try ledger(after: [
+      .tried(edit, isRefused: true, inUse: [ip(77)]), .applied(edit, withholding: []),
+      .applied(Self.file(39, 40), withholding: [], isRollback: true), onDisk(edit),
+    ])
+    #expect(ledger.restartOutlook == .appliesRefusedFile && ledger.addressesInUse == [ip(77)])
+  }
+
   @Test("A rejection ends only with a comparison that has begun after it")
   func rejection() throws {
     var ledger = try ledger()

@@ -42,7 +42,7 @@ public struct FileLedger: Sendable {
     case tried(ClusterConfiguration, isRefused: Bool, inUse: Set<IPAddress>)
     /// A reload has failed, for this reason.
     case rejected(String)
-    case applied(ClusterConfiguration, withholding: Set<IPAddress>)
+    case applied(ClusterConfiguration, withholding: Set<IPAddress>, isRollback: Bool = false)
     /// The running holder's file lacks these addresses, so another host may have got them.
     case suspected(Set<IPAddress>)
     case probed(WithheldAddresses.Probe)
@@ -62,6 +62,8 @@ public struct FileLedger: Sendable {
   private struct Refusal {
     let file: ClusterConfiguration
     var inUse: Set<IPAddress>
+    /// Whether the file has been applied anyway. That ends the refusal, unless a rollback undoes it.
+    var isOverruled: Bool = false
   }
 
   public private(set) var withheld: WithheldAddresses
@@ -92,8 +94,9 @@ public struct FileLedger: Sendable {
       forgetUse(of: file.virtualAddresses)
       if isRefused { refusals = refusals.suffix(Self.maxRefusals - 1) + [Refusal(file: file, inUse: inUse)] }
     case .rejected(let reason): lastRejection = (reason, now)
-    case .applied(let file, let addresses):
-      refusals.removeAll { $0.file == file }
+    case .applied(let file, let addresses, let isRollback):
+      if !isRollback { refusals.removeAll(where: \.isOverruled) }
+      for index in refusals.indices { refusals[index].isOverruled = refusals[index].file == file }
       inEffect = file.virtualAddresses
       disk = .unchanged
       lastRejection = nil
