@@ -473,7 +473,7 @@ struct KeepalivedConversionTests {
   }
 
   @Test(
-    "Another host's unicast_src_ip is reported at its instance, whichever host has it",
+    "Another host's unicast_src_ip is reported at its line, and alone, whichever host has it",
     arguments: [(1, 2), (2, 1), (3, 1), (2, 3)], [false, true])
   func foreignSource(hosts: (wrong: Int, owner: Int), hasCorrectInstance: Bool) {
     let texts = (1...3).map { index in
@@ -483,10 +483,10 @@ struct KeepalivedConversionTests {
       return (hasCorrectInstance ? instance(index) : "") + second
     }
     let conversion = convert(texts)
-    let errors = conversion.findings.filter { $0.severity == .error }
+    let errors = conversion.findings.filter { $0.severity != .note }
     let cause = "VI_2: n\(hosts.wrong) advertises from 10.0.10.3\(hosts.owner), which is also given to n\(hosts.owner)"
     #expect(conversion.configuration == nil)
-    #expect(errors.map(\.place) == [KeepalivedPlace(file: "n\(hosts.wrong).conf", line: hasCorrectInstance ? 27 : 6)])
+    #expect(errors.map(\.place) == [KeepalivedPlace(file: "n\(hosts.wrong).conf", line: hasCorrectInstance ? 33 : 12)])
     #expect(errors.allSatisfy { "\($0)".contains(cause) }, "\(errors)")
   }
 
@@ -496,7 +496,7 @@ struct KeepalivedConversionTests {
       convert(texts, addresses: addresses).findings.filter { $0.severity == .error }.map(\.description)
     }
     let copied = errors([instance(1), instance(1), instance(3)])
-    #expect(copied.map { $0.prefix(9) } == ["n1.conf:6", "n2.conf:6"])
+    #expect(copied.map { $0.prefix(10) } == ["n1.conf:12", "n2.conf:12"])
 
     let mistyped = errors(three(), addresses: ["n2": [try #require(IPAddress("10.0.10.31"))]])
     #expect(mistyped.count == 1 && mistyped.allSatisfy { $0.contains("given to n2") && $0.contains("--address") })

@@ -27,6 +27,7 @@ struct Merger {
 
     let found = NodeFinder(hosts: hostsWithFile, givenAddresses: givenAddresses, log: log)
     guard found.missingAddresses.isEmpty else { return .missingAddresses(found.missingAddresses) }
+    guard !log.hasErrors else { return .failed }
 
     let hosts = found.hosts.map(PrefixGuesser(nodes: found.nodes, log: log).addingPrefixLengths)
     let routers = MatchedRouter.all(of: hosts)

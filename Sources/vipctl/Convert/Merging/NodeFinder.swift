@@ -45,7 +45,8 @@ struct NodeFinder {
         for instance in host.settings.instances where instance.source == source {
           log.error(
             "\(host.name) advertises from \(source), which is also given to \(others) "
-              + "(correct unicast_src_ip or mcast_src_ip, or --address)", about: instance.name, at: instance.place)
+              + "(correct unicast_src_ip or mcast_src_ip, or --address)", about: instance.name,
+            at: instance.sourcePlace ?? instance.place)
         }
       }
     }

@@ -59,6 +59,7 @@ struct InstanceReader {
     case "authentication": readAuthentication(line, into: &instance)
     case "unicast_src_ip", "mcast_src_ip":
       instance.source = address(line.arguments.first ?? "", at: line.place)?.ip
+      instance.sourcePlace = line.place
     case "unicast_peer": readPeers(line, into: &instance)
     case "unicast_ttl": instance.hasLowTTL = line.arguments.first != "255"
     case "mcast_dst_ip": instance.hasOwnGroup = line.namesOwnGroup

@@ -135,6 +135,8 @@ struct KeepalivedSettings: Sendable {
     var authenticationType: String?
     var password: String?
     var source: IPAddress?
+    /// The line that names the source.
+    var sourcePlace: KeepalivedPlace?
     var peers: [IPAddress] = []
     /// Whether `unicast_ttl` is not 255. Nil without that keyword.
     var hasLowTTL: Bool?
