@@ -50,7 +50,7 @@ struct KeepalivedReader {
       let used: ArraySlice<String> = line.keyword == "process" ? line.arguments : line.arguments.prefix(1)
       guard used.contains(where: \.hasUndecodedBytes) else { continue }
       log.error(
-        "this line is not UTF-8, but perhaps Latin-1, so the cluster file cannot have the same bytes "
+        "this \(line.keyword) line is not UTF-8, but perhaps Latin-1, so the cluster file cannot have the same bytes "
           + "(save it as UTF-8; if a program needs these very bytes, pass them in a script)", at: line.place)
     }
   }
