@@ -122,7 +122,7 @@ extension DefaultRoute {
 extension RouterController {
   /// Whether it is the holder, or was so recently that routes which follow its addresses may still exist.
   fileprivate func isRecentHolder(on host: HostInterfaces, at now: Instant) -> Bool {
-    if let yieldedAt = roleHistory.yieldedAt, now - yieldedAt < PeerTiming.gracePeriod { return true }
+    if let releasedAt = roleHistory.releasedAt, now - releasedAt < PeerTiming.gracePeriod { return true }
     return isActive || binding.places.contains(where: host.present.has)
   }
 

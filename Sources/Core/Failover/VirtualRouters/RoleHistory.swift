@@ -12,6 +12,8 @@ public struct RoleHistory: Sendable {
   public private(set) var takeoverReason: Transition.Reason?
   /// When this node last left the addresses to another router; nil while it is the holder.
   public private(set) var yieldedAt: Instant?
+  /// When this node last ceased to be the holder, with or without a successor.
+  private(set) var releasedAt: Instant?
 
   /// - Parameter hasSuccessor: whether this node knows of another holder after the transition.
   mutating func record(_ transition: Transition, hasSuccessor: Bool, at now: Instant) {
@@ -20,8 +22,9 @@ public struct RoleHistory: Sendable {
     if transition.to == .active {
       takeoverReason = transition.reason
       yieldedAt = nil
-    } else if transition.from == .active, hasSuccessor {
-      yieldedAt = now
+    } else if transition.from == .active {
+      releasedAt = now
+      if hasSuccessor { yieldedAt = now }
     }
   }
 

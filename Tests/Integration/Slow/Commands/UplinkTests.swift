@@ -48,6 +48,23 @@ struct UplinkTests {
     }
   }
 
+  @Test("A hook's route is not missed if the holder has given the address up without a successor")
+  func releaseWithoutSuccessor() async throws {
+    let file = ClusterFile(more: ["preempt: true", "notify: {run: [/bin/true]}"])
+    try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in
+      try await cluster.holder(is: "n1")
+      try cluster["n1"].perform("ip route add default via 10.0.10.1")
+      for node in ["n2", "n1"] { try cluster.command("drain", "--force", on: node) }
+      // Like a unit that a hook stops in the background, this removes the route after the hook has ended.
+      try await Task.sleep(for: .seconds(1))
+      try cluster["n1"].perform("ip route del default")
+      try cluster.command("resume", on: "n2")
+      try await cluster.holder(is: "n2")
+      try cluster.command("resume", on: "n1")
+      try await cluster.holder(is: "n1")
+    }
+  }
+
   @Test("A standby's route is watched, even if the host has no address of its own in the gateway's network")
   func gatewayBehindLinkRoute() async throws {
     let file = ClusterFile(addresses: ["{address: 198.51.100.2/29, interface: eth0}"])
