@@ -146,7 +146,7 @@ struct ReadinessTests {
   }
 
   @Test(
-    "In an outage, the advice names a drained standby only if nothing else speaks against it", arguments: [true, false])
+    "In an outage, the advice names a drained standby, and what else speaks against it", arguments: [true, false])
   func adviceToResume(hasRoute: Bool) {
     var facts = Facts()
     facts.reports["swarm3"] = report(priority: 1, isDrained: true)
@@ -154,7 +154,8 @@ struct ReadinessTests {
     facts.reports["swarm2"]?.report.roles[0].setFault("app fails", .outage)
     facts.reports["swarm2"]?.report.roles[0].reachability = Reachability(result: .unreachable, hasSucceeded: true)
     let advice = facts.view.summary.problems.first { $0.severity == .critical }?.fix.advice
-    #expect(advice?.contains("`vipctl resume` on swarm3") == hasRoute, "\(advice ?? "none")")
+    #expect(advice?.contains("`vipctl resume` on swarm3") == true, "\(advice ?? "none")")
+    #expect(advice?.contains("default route") == !hasRoute, "\(advice ?? "none")")
   }
 
   @Test("The JSON has the concerns, and one from a later version is skipped")

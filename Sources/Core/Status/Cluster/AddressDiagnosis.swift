@@ -113,19 +113,27 @@ struct AddressDiagnosis {
     let working = members.filter { member in
       guard !location.holders.contains(member.node) else { return false }
       let isFit = member.role.checks != .failing && member.role.impact == .harmless
-      // A demotion for a closed port counts as that concern, even if the port has opened since.
-      let isReady: Bool = location.readiness.obstaclesAfterResume(of: member.node).allSatisfy { $0.closedPort != nil }
-      return isFit && isReady && cluster.portState(of: member.node, in: router) != .closed
+      return isFit && cluster.portState(of: member.node, in: router) != .closed
     }
+    let ready: [ReportedRole] = working.filter { concern(afterResumeOf: $0) == nil }
+    let candidates: [ReportedRole] = ready.isEmpty ? working : ready
     // Prefer a demoted node, because an admin may still be working on a drained one.
-    let demoted = working.first { $0.role.isDemoted && !$0.known.report.isDrained }
-    return demoted ?? working.first(where: \.known.report.isDrained)
+    let demoted = candidates.first { $0.role.isDemoted && !$0.known.report.isDrained }
+    return demoted ?? candidates.first(where: \.known.report.isDrained)
+  }
+
+  /// A demotion for a closed port counts as that concern even if the port has opened since, so it is left out.
+  private func concern(afterResumeOf standby: ReportedRole) -> Concern? {
+    location.readiness.obstaclesAfterResume(of: standby.node).first { $0.closedPort == nil }
   }
 
   private func advice(toResume standby: ReportedRole) -> String {
     let command = "run `vipctl resume\(standby.role.isClosed ? " --force" : "")` on \(standby.node)"
-    return standby.known.report.isDrained
+    let advice: String =
+      standby.known.report.isDrained
       ? "\(command), provided that its maintenance is over" : "\(command) to end its demotion"
+    guard let concern = concern(afterResumeOf: standby) else { return advice }
+    return "\(advice); but \(concern.words(about: standby.node).cause)"
   }
 
   // MARK: The state
