@@ -128,12 +128,11 @@ struct AddressDiagnosis {
   }
 
   private func advice(toResume standby: ReportedRole) -> String {
-    let command = "run `vipctl resume\(standby.role.isClosed ? " --force" : "")` on \(standby.node)"
-    let advice: String =
-      standby.known.report.isDrained
+    let caution: String =
+      concern(afterResumeOf: standby).map { " (although \($0.words(about: standby.node).cause))" } ?? ""
+    let command: String = "run `vipctl resume\(standby.role.isClosed ? " --force" : "")` on \(standby.node)\(caution)"
+    return standby.known.report.isDrained
       ? "\(command), provided that its maintenance is over" : "\(command) to end its demotion"
-    guard let concern = concern(afterResumeOf: standby) else { return advice }
-    return "\(advice); but \(concern.words(about: standby.node).cause)"
   }
 
   // MARK: The state
