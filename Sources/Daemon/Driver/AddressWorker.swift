@@ -187,7 +187,9 @@ extension AddressWorker {
     var routes: [Uplink: DefaultRoute] = [:]
     for query in routeQueries {
       do throws(HostNetworkFailure) {
-        routes[query.uplink] = .via(try host.nextHopToDistantHosts(query.uplink.family, from: query.source))
+        let hop: NextHop? = try host.nextHopToDistantHosts(query.uplink.family, from: query.source)
+        let isOnLink: Bool = hop?.gateway.map { host.isOnLink(defaultGateway: $0, from: query.source) } ?? false
+        routes[query.uplink] = .via(hop, isGatewayOnLink: isOnLink)
       } catch {
         // A blackhole, `unreachable`, and `prohibit` give other errors. An admin has wanted those.
         routes[query.uplink] = error.code == ENETUNREACH ? .missing : .via(nil)

@@ -68,6 +68,8 @@ protocol HostNetwork: AnyObject, Sendable {
   func receivedPackets() -> [Int: UInt64]
   /// Where the kernel would send a packet for a distant host. Sends nothing.
   func nextHopToDistantHosts(_ family: IPFamily, from source: IPAddress?) throws(HostNetworkFailure) -> NextHop?
+  /// Whether the kernel reaches the gateway of the default route directly. Sends nothing.
+  func isOnLink(defaultGateway: IPAddress, from source: IPAddress?) -> Bool
   /// Makes the kernel ask again, with the next packet, for the neighbors that have not answered yet on these
   /// interfaces.
   func forgetUnresolvedNeighbors(on interfaces: Set<Int>)

@@ -300,6 +300,17 @@ extension LinuxHost {
     return try route.nextHop(to: distant, from: source)
   }
 
+  /// Asks for the route to the gateway itself. It has no gateway, or it is the default route with the flag `onlink`.
+  public func isOnLink(defaultGateway gateway: IPAddress, from source: IPAddress?) -> Bool {
+    let request: [UInt8] = RouteRequest.lookUp(gateway, from: source, flags: UInt32(RTM_F_FIB_MATCH))
+    let matches: [Bool]? = try? route.dump(request) { message in
+      guard let header = nlmsg_data(message)?.loadUnaligned(as: rtmsg.self) else { return nil }
+      let hasGateway: Bool = NetlinkAttribute(RTA_GATEWAY.rawValue, in: message, after: rtmsg.self) != nil
+      return header.rtm_flags & UInt32(RTNH_F_ONLINK) != 0 || (header.rtm_dst_len > 0 && !hasGateway)
+    }
+    return matches?.first ?? false
+  }
+
   /// The number of packets, except multicast, that each interface has ever received, by the interface's index.
   public func receivedPackets() -> [Int: UInt64] {
     let counters = (try? route.dump(RouteRequest.listLinkStatistics, parse: { ReceivedPackets($0) })) ?? []

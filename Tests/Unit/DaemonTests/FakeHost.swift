@@ -171,6 +171,7 @@ final class FakeHost: HostNetwork, @unchecked Sendable {
   func interfaces() -> [NetworkInterface] { state.withLock { $0.interfaces } }
   func receivedPackets() -> [Int: UInt64] { [:] }
   func nextHopToDistantHosts(_ family: IPFamily, from source: IPAddress?) -> NextHop? { nil }
+  func isOnLink(defaultGateway: IPAddress, from source: IPAddress?) -> Bool { false }
 
   func drainChanges() -> LinuxHost.Change? {
     var count: eventfd_t = 0

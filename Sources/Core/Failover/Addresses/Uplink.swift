@@ -20,8 +20,9 @@ public struct RouteQuery: Sendable, Hashable {
 
 /// The kernel's answer to a ``RouteQuery``.
 public enum DefaultRoute: Sendable, Hashable {
-  /// Nil for a blackhole, and whenever the kernel gives no clear answer.
-  case via(NextHop?)
+  /// The hop is nil for a blackhole, and whenever the kernel gives no clear answer. The kernel accepts a gateway only
+  /// if it is on the link, but keeps the route when that ends.
+  case via(NextHop?, isGatewayOnLink: Bool = false)
   case missing
 }
 

@@ -10,7 +10,7 @@ import RouterTypes
 /// Remembers on which uplinks the host has had a default route of its own since its boot, and which of those are gone.
 ///
 /// A route is the host's own in any role, unless it may follow a virtual address: it is one of vipd's `routes`, its
-/// gateway is only in the network of an address that the host holds, or a holder's hook may have added it.
+/// gateway is reached only through a virtual address's network, or a holder's hook may have added it.
 public struct DefaultRouteWatch: Sendable {
   private(set) var known: Set<Uplink>
   private(set) var gaps: [Uplink: RouteGap]
@@ -74,7 +74,6 @@ public struct DefaultRouteWatch: Sendable {
     unrouted = Set(routes.filter { $0.value == .missing }.keys)
     let held: [VirtualRouterConfiguration] = routers.indices.filter { routers[$0].isRecentHolder(on: host, at: now) }
       .map { routers[$0].configuration }
-    let virtual: [InterfaceAddress] = held.flatMap(\.addresses).map(\.address)
     let mayHookAdd: Bool = held.contains { $0.hookTimeout != nil }
     let destinations: [InterfaceAddress] = routers.configurations.flatMap(\.routes).map(\.destination)
     let mayHookDelete: Bool = haveHooksEnded || routers.indices.contains { routers[$0].runsStandbyHooks }
@@ -83,7 +82,9 @@ public struct DefaultRouteWatch: Sendable {
     for (uplink, route) in routes {
       guard let interface = uplink.liveInterface(on: host) else { continue }
       let isManaged: Bool = destinations.contains { $0.family == uplink.family && $0.prefixLength <= 1 }
-      if !mayHookAdd, route.leaves(by: interface, evenWithout: virtual) { known.insert(uplink) }
+      if !mayHookAdd, route.leaves(by: interface, evenWithout: routers.configurations, holding: held) {
+        known.insert(uplink)
+      }
       let isNewLoss: Bool = route == .missing && gaps[uplink] == nil
       let isDeletedByHook: Bool = isNewLoss && mayHookDelete
       if isManaged || isDeletedByHook { known.remove(uplink) }
@@ -111,11 +112,17 @@ extension Uplink {
 }
 
 extension DefaultRoute {
-  /// Whether the route uses this interface, and its gateway does not depend on one of these addresses.
-  fileprivate func leaves(by interface: NetworkInterface, evenWithout virtual: [InterfaceAddress]) -> Bool {
-    guard case .via(let hop?) = self, hop.interfaceIndex == interface.index else { return false }
+  /// Whether the route uses this interface, and its gateway does not depend on the addresses of these virtual routers.
+  fileprivate func leaves(
+    by interface: NetworkInterface, evenWithout all: [VirtualRouterConfiguration],
+    holding held: [VirtualRouterConfiguration]
+  ) -> Bool {
+    guard case .via(let hop?, let isGatewayOnLink) = self, hop.interfaceIndex == interface.index else { return false }
     guard let gateway = hop.gateway, !gateway.isLinkLocal else { return true }
-    return interface.hostAddress(covering: gateway) != nil || !virtual.contains { $0.network(contains: gateway) }
+    if interface.hostAddress(covering: gateway) != nil { return true }
+    // An address that the host lacks cannot be what puts the gateway on the link.
+    let suspects: [VirtualRouterConfiguration] = isGatewayOnLink ? held : all
+    return !suspects.flatMap(\.addresses).contains { $0.address.network(contains: gateway) }
   }
 }
 

@@ -53,11 +53,12 @@ extension NetlinkSocket {
 }
 
 extension RouteRequest {
-  static func lookUp(_ destination: IPAddress, from source: IPAddress?) -> [UInt8] {
+  static func lookUp(_ destination: IPAddress, from source: IPAddress?, flags: UInt32 = 0) -> [UInt8] {
     let family: IPFamily = destination.family
     var header = rtmsg()
     header.rtm_family = UInt8(family.addressFamily)
     header.rtm_dst_len = UInt8(family.addressBits)
+    header.rtm_flags = flags
     header.rtm_src_len = source == nil ? 0 : header.rtm_dst_len
     return message(RTM_GETROUTE, 0, header) { message in
       nla_put(message, CInt(RTA_DST.rawValue), CInt(family.addressBytes), destination.bytes)

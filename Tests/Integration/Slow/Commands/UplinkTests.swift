@@ -54,7 +54,8 @@ struct UplinkTests {
     try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in
       try await cluster.holder(is: "n1")
       try cluster["n1"].perform("ip route add default via 10.0.10.1")
-      for node in ["n2", "n1"] { try cluster.command("drain", "--force", on: node) }
+      try cluster.command("drain", "--force", on: "n2")
+      #expect(try cluster.vipctl("drain", "--force", on: "n1").output.contains("no node holds it now"))
       // Like a unit that a hook stops in the background, this removes the route after the hook has ended.
       try await Task.sleep(for: .seconds(1))
       try cluster["n1"].perform("ip route del default")
@@ -65,18 +66,39 @@ struct UplinkTests {
     }
   }
 
-  @Test("A standby's route is watched, even if the host has no address of its own in the gateway's network")
-  func gatewayBehindLinkRoute() async throws {
+  @Test(
+    "A standby's route is watched, even if the host has no address of its own in the gateway's network",
+    arguments: [
+      ["198.51.100.0/29 dev eth0", "default via 198.51.100.1"], ["default via 198.51.100.1 dev eth0 onlink"],
+    ])
+  func gatewayBehindLinkRoute(routes: [String]) async throws {
     let file = ClusterFile(addresses: ["{address: 198.51.100.2/29, interface: eth0}"])
     try await Cluster.with(file, on: .lan(nodes: 2), daemons: false) { cluster in
       for node in cluster.testbed.nodes {
-        try node.perform("ip route add 198.51.100.0/29 dev eth0", "ip route add default via 198.51.100.1")
+        for route in routes { try node.perform("ip route add \(route)") }
       }
       try cluster.startAll()
       try await cluster.awaitStatus(on: "n1", saying: "OK, ", "n2, ready")
       try cluster["n2"].perform("ip route del default")
       let drain = try cluster.vipctl("drain", on: "n1")
       #expect(drain.status == .exited(1) && drain.output.contains("has lost its default route"), "\(drain)")
+    }
+  }
+
+  @Test("A route that has outlived the virtual address of its gateway's network is not missed")
+  func lingeringRoute() async throws {
+    let addresses = ["10.0.10.39/24", "{address: 198.51.100.2/29, interface: eth0}"]
+    let file = ClusterFile(addresses: addresses, more: ["preempt: true"])
+    try await Cluster.with(file, on: .lan(nodes: 2), daemons: false) { cluster in
+      try cluster["n1"].perform(
+        "ip address add 198.51.100.2/29 dev eth0", "ip route add default via 198.51.100.1",
+        "ip address del 198.51.100.2/29 dev eth0")
+      try cluster.startAll()
+      try await cluster.holder(is: "n1")
+      try cluster.command("drain", on: "n1")
+      try cluster["n1"].perform("ip route del default")
+      try cluster.command("resume", on: "n1")
+      try await cluster.holder(is: "n1")
     }
   }
 
