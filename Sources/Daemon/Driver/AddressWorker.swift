@@ -188,7 +188,8 @@ extension AddressWorker {
     for query in routeQueries {
       do throws(HostNetworkFailure) {
         let hop: NextHop? = try host.nextHopToDistantHosts(query.uplink.family, from: query.source)
-        let isOnLink: Bool = hop?.gateway.map { host.isOnLink(defaultGateway: $0, from: query.source) } ?? false
+        var isOnLink: Bool = false
+        if let gateway = hop?.gateway { isOnLink = host.isOnLink(defaultGateway: gateway, from: query.source) }
         routes[query.uplink] = .via(hop, isGatewayOnLink: isOnLink)
       } catch {
         // A blackhole, `unreachable`, and `prohibit` give other errors. An admin has wanted those.

@@ -306,7 +306,9 @@ extension LinuxHost {
     let matches: [Bool]? = try? route.dump(request) { message in
       guard let header = nlmsg_data(message)?.loadUnaligned(as: rtmsg.self) else { return nil }
       let hasGateway: Bool = NetlinkAttribute(RTA_GATEWAY.rawValue, in: message, after: rtmsg.self) != nil
-      return header.rtm_flags & UInt32(RTNH_F_ONLINK) != 0 || (header.rtm_dst_len > 0 && !hasGateway)
+      let isLinkRoute: Bool = header.rtm_dst_len > 0 && !hasGateway
+      let isForcedOnLink: Bool = header.rtm_flags & UInt32(RTNH_F_ONLINK) != 0
+      return isLinkRoute || isForcedOnLink
     }
     return matches?.first ?? false
   }
