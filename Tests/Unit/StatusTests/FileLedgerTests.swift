@@ -74,6 +74,15 @@ struct FileLedgerTests {
     #expect(ledger.restartOutlook == .appliesRefusedFile && ledger.addressesInUse == [ip(77)])
   }
 
+  @Test("A file that was applied by force is not refused again after a comment was added to it")
+  func commentInForcedFile() throws {
+    let edit = try Self.file(39, 77)
+    let ledger = try ledger(after: [
+      .tried(edit, isRefused: true, inUse: [ip(77)]), .applied(edit, withholding: []), onDisk(edit),
+    ])
+    #expect(ledger.restartOutlook == .appliesUntriedFile)
+  }
+
   @Test("A rejection ends only with a comparison that has begun after it")
   func rejection() throws {
     var ledger = try ledger()

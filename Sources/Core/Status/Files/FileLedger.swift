@@ -127,7 +127,7 @@ public struct FileLedger: Sendable {
     case .unreadable(let problems): return .lacksFiles(problems)
     case .edited(let edit):
       guard edit.node != nil else { return .failsWithoutNode }
-      let isRefused: Bool = edit.rejection != nil || refusals.contains { $0.file == edit.file }
+      let isRefused: Bool = edit.rejection != nil || refusals.contains { $0.file == edit.file && !$0.isOverruled }
       return isRefused ? .appliesRefusedFile : .appliesUntriedFile
     }
   }
