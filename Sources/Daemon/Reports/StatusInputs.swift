@@ -168,6 +168,7 @@ extension RunningTracker {
     status.timeouts = report.timeouts
     // A `swarm` check passes during its grace period.
     status.isFalling = status.up && (report.failures > 0 || report.benignCause == .noQuorum)
+    status.hasTimedOut = report.hasTimedOut || report.benignCause == .noQuorum
     status.lastBegin = status.pending ? nil : report.lastCheckBegin
     return status
   }

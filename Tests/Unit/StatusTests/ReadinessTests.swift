@@ -48,6 +48,13 @@ struct ReadinessTests {
       local.report.roles[0].failedRuns = onHolder
     }
 
+    /// The new run of app has failed on both, and on these nodes by a timeout.
+    mutating func timeOut(on nodes: [String]) {
+      fail(["app"], onHolder: ["app"])
+      if nodes.contains("swarm1") { local.report.roles[0].timedOutRuns = ["app"] }
+      if nodes.contains("swarm2") { reports["swarm2"]?.report.roles[0].timedOutRuns = ["app"] }
+    }
+
     mutating func loseVLAN(on nodes: [String]) {
       for node in nodes {
         var loss = Problem(.silentNetwork, virtualRouter: "ingress", subject: node, "lost")
@@ -83,6 +90,9 @@ struct ReadinessTests {
       $0.checked = []
     },
     Row("so has the holder's new run", []) { $0.fail(["app"], onHolder: ["app"]) },
+    Row("the holder's has only timed out", [.failedRun(check: "app")]) { $0.timeOut(on: ["swarm1"]) },
+    Row("both have timed out", []) { $0.timeOut(on: ["swarm1", "swarm2"]) },
+    Row("it has timed out, and the holder's has failed outright", []) { $0.timeOut(on: ["swarm2"]) },
     Row("the holder's failed run is old", [.oldEvidence]) {
       $0.fail(["app"], onHolder: ["app"])
       $0.checked = ["swarm2"]
@@ -171,6 +181,7 @@ struct ReadinessTests {
   func wire() {
     var sent = report(priority: 150).report
     sent.roles[0].failedRuns = ["app", "web"]
+    sent.roles[0].timedOutRuns = ["web"]
     sent.roles[0].unroutedFamilies = [.ipv6]
     sent.roles[0].areHooksOnlyRetried = true
     sent.roles[0].reachability = Reachability(result: .unreliable, lossPercent: 30)

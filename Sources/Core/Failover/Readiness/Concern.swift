@@ -7,7 +7,7 @@ import NetworkTypes
 public enum Concern: Sendable, Hashable, Codable {
   /// The node fails a check, or is drained or demoted.
   case unfit(fault: String)
-  /// The last run of a check has failed, and `fall` still tolerates that. On a standby, the holder's run has not failed.
+  /// The last run of a check has failed, and `fall` still tolerates that. On a standby, the holder does not share it.
   case failedRun(check: String)
   /// The node lacks a default route that it has had, and its counterpart in the move has not lost its own.
   case lostRoute(gap: RouteGap)

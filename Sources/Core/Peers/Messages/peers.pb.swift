@@ -1061,6 +1061,12 @@ public nonisolated struct WireStatus: @unchecked Sendable {
       set {_uniqueStorage()._failedRuns = newValue}
     }
 
+    /// Those of them that have timed out.
+    public var timedOutRuns: [String] {
+      get {_storage._timedOutRuns}
+      set {_uniqueStorage()._timedOutRuns = newValue}
+    }
+
     public var unknownFields = SwiftProtobuf.UnknownStorage()
 
     public init() {}
@@ -2365,7 +2371,7 @@ nonisolated extension WireStatus.Tracker: SwiftProtobuf.Message, SwiftProtobuf._
 
 nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._MessageImplementationBase, SwiftProtobuf._ProtoNameProviding {
   public static let protoMessageName: String = WireStatus.protoMessageName + ".Role"
-  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0\u{3}is_repair_unproven\0\u{3}ipv4_route_gap\0\u{3}ipv6_route_gap\0\u{3}new_addresses\0\u{3}failed_run\0\u{3}hooks_are_only_retried\0\u{3}lacks_ipv4_route\0\u{3}lacks_ipv6_route\0\u{3}failed_runs\0")
+  public static let _protobuf_nameMap = SwiftProtobuf._NameMap(bytecode: "\0\u{3}virtual_router\0\u{1}state\0\u{1}priority\0\u{1}began\0\u{1}holder\0\u{1}problem\0\u{1}impact\0\u{3}is_pinned\0\u{1}addresses\0\u{3}is_installed\0\u{1}checks\0\u{1}reachability\0\u{3}is_demoted\0\u{3}is_closed\0\u{3}mute_standbys\0\u{3}is_repair_unproven\0\u{3}ipv4_route_gap\0\u{3}ipv6_route_gap\0\u{3}new_addresses\0\u{3}failed_run\0\u{3}hooks_are_only_retried\0\u{3}lacks_ipv4_route\0\u{3}lacks_ipv6_route\0\u{3}failed_runs\0\u{3}timed_out_runs\0")
 
   fileprivate class _StorageClass {
     var _virtualRouter: String = String()
@@ -2392,6 +2398,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
     var _lacksIpv4Route: Bool = false
     var _lacksIpv6Route: Bool = false
     var _failedRuns: [String] = []
+    var _timedOutRuns: [String] = []
 
       // This property is used as the initial default value for new instances of the type.
       // The type itself is protecting the reference to its storage via CoW semantics.
@@ -2426,6 +2433,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       _lacksIpv4Route = source._lacksIpv4Route
       _lacksIpv6Route = source._lacksIpv6Route
       _failedRuns = source._failedRuns
+      _timedOutRuns = source._timedOutRuns
     }
   }
 
@@ -2468,6 +2476,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         case 22: try { try decoder.decodeSingularBoolField(value: &_storage._lacksIpv4Route) }()
         case 23: try { try decoder.decodeSingularBoolField(value: &_storage._lacksIpv6Route) }()
         case 24: try { try decoder.decodeRepeatedStringField(value: &_storage._failedRuns) }()
+        case 25: try { try decoder.decodeRepeatedStringField(value: &_storage._timedOutRuns) }()
         default: break
         }
       }
@@ -2552,6 +2561,9 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
       if !_storage._failedRuns.isEmpty {
         try visitor.visitRepeatedStringField(value: _storage._failedRuns, fieldNumber: 24)
       }
+      if !_storage._timedOutRuns.isEmpty {
+        try visitor.visitRepeatedStringField(value: _storage._timedOutRuns, fieldNumber: 25)
+      }
     }
     try unknownFields.traverse(visitor: &visitor)
   }
@@ -2585,6 +2597,7 @@ nonisolated extension WireStatus.Role: SwiftProtobuf.Message, SwiftProtobuf._Mes
         if _storage._lacksIpv4Route != rhs_storage._lacksIpv4Route {return false}
         if _storage._lacksIpv6Route != rhs_storage._lacksIpv6Route {return false}
         if _storage._failedRuns != rhs_storage._failedRuns {return false}
+        if _storage._timedOutRuns != rhs_storage._timedOutRuns {return false}
         return true
       }
       if !storagesAreEqual {return false}
@@ -3141,4 +3154,4 @@ nonisolated extension WireList.Connection: SwiftProtobuf.Message, SwiftProtobuf.
   }
 }
 
-// SHA-256: 0478f38a357ff40501882e0101b8d31a85011d2d7d3e8cb751e6949c1e7e1783  peers.proto
+// SHA-256: 2fdca4da82105dbbf42aa633fffeefabc1a2ecd3091767d41e9240aa916f49f4  peers.proto

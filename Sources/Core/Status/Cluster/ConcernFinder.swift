@@ -53,11 +53,18 @@ struct ConcernFinder {
     return concerns
   }
 
-  /// A check whose last run has failed on a node. It does not count against a standby if the holder's has failed too.
+  /// A check whose last run has failed on a node. It does not count against a standby if the holder shares it.
   private func failedRun(of member: ReportedRole) -> String? {
-    let holderRole: NodeReport.Role? = members.first { $0.node == holder }?.role
-    let shared: [String] = member.node == holder ? [] : holderRole?.failedRuns ?? []
-    return member.role.unlistedFailedRun ?? member.role.failedRuns.first { !shared.contains($0) }
+    member.role.unlistedFailedRun ?? member.role.failedRuns.first { !isShared($0, by: member) }
+  }
+
+  private func isShared(_ check: String, by member: ReportedRole) -> Bool {
+    guard member.node != holder, let holderRole = members.first(where: { $0.node == holder })?.role else {
+      return false
+    }
+    // A busy holder may still serve its clients, so its timeout excuses only another timeout.
+    let excused: [String] = holderRole.timedOutRuns.contains(check) ? member.role.timedOutRuns : holderRole.failedRuns
+    return excused.contains(check)
   }
 
   /// The gap in a node's default routes, unless the node at the other end of a move is no better: it has had that gap for as

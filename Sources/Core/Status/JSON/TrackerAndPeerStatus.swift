@@ -37,6 +37,8 @@ public struct TrackerStatus: Codable, Sendable, Hashable {
   public var timeouts: Int?
   /// Whether the tracker is still up, although its last check has failed.
   @OmittedIfFalse public var isFalling: Bool = false
+  /// Whether the last check has timed out, or the Swarm's managers have not answered it. Not in the JSON.
+  public var hasTimedOut: Bool = false
   /// When the last check began; nil while the tracker is pending. Not in the JSON.
   public var lastBegin: Instant?
 

@@ -26,7 +26,7 @@ extension StatusSnapshot {
       begins.contains(nil) ? nil : begins.compactMap(\.self).min() ?? now
     }
     // A failed run may excuse another node's, so it must be new too.
-    let failed: Set<String> = Set(routers.flatMap(failedRuns))
+    let failed: Set<String> = Set(routers.flatMap(failedRuns).map(\.name))
     let counted: [TrackerStatus] = trackers.filter { tracker in
       tracker.up || tracker.pending || failed.contains(tracker.name)
     }

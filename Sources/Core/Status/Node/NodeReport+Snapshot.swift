@@ -98,6 +98,7 @@ extension StatusSnapshot {
     let fault = fault(in: router)
     let addresses: [IPAddress] = configuration.addresses.map(\.ip).filter { !$0.isLinkLocal }
     let reachability = verifyLogs[configuration.name]?.reachability(at: now)
+    let failed: [TrackerStatus] = failedRuns(in: router)
     return NodeReport.Role(
       name: configuration.name,
       state: router.role,
@@ -110,7 +111,8 @@ extension StatusSnapshot {
       isDemoted: participation.demotion != nil,
       isClosed: participation.demotion?.kind == .closedStandby,
       isRepairUnproven: participation.isRepairUnproven,
-      failedRuns: failedRuns(in: router),
+      failedRuns: failed.map(\.name),
+      timedOutRuns: failed.filter(\.hasTimedOut).map(\.name),
       muteStandbys: router.muteStandbys(among: node.members, at: now),
       routeGaps: router.routeGaps,
       unroutedFamilies: node.routes.unroutedFamilies(of: router),
@@ -122,12 +124,12 @@ extension StatusSnapshot {
       reachability: router.lacksOwnNetwork ? reachability?.withoutFailure : reachability)
   }
 
-  func failedRuns(in router: RouterController) -> [String] {
+  func failedRuns(in router: RouterController) -> [TrackerStatus] {
     trackers.filter { tracker in
       // The limit on priorities can hide the weight of a failed check.
       let isHidden: Bool = tracker.isFailing && router.participation.fitness.isHealthy
       return (tracker.isFalling || isHidden) && router.configuration.trackers.contains { $0.tracker == tracker.name }
-    }.map(\.name)
+    }
   }
 
   private func checks(of router: RouterController) -> CheckSummary {

@@ -55,7 +55,9 @@ public struct NodeReport: Codable, Sendable, Hashable {
     @OmittedIfFalse var isRepairUnproven: Bool = false
     /// The checks whose last run has failed, although they still count as passing. Not in the JSON.
     var failedRuns: [String] = []
-    /// Such a check on a node that names only its first one, and so may have others. Not in the JSON.
+    /// Those of them that have timed out. Not in the JSON.
+    var timedOutRuns: [String] = []
+    /// A failed run on a node that names only its first one, and so may have others. Not in the JSON.
     var unlistedFailedRun: String?
     /// On a holder, the standbys of which only Ethernet frames arrive. Not in the JSON.
     var muteStandbys: [String] = []
@@ -109,6 +111,7 @@ public struct NodeReport: Codable, Sendable, Hashable {
       essentials.began = nil
       essentials.reachability = nil
       essentials.failedRuns = []
+      essentials.timedOutRuns = []
       essentials.unlistedFailedRun = nil
       return essentials
     }

@@ -131,6 +131,7 @@ extension NodeReport.Role {
     areHooksOnlyRetried = wire.hooksAreOnlyRetried
     isRepairUnproven = wire.isRepairUnproven
     failedRuns = wire.failedRuns
+    timedOutRuns = wire.timedOutRuns
     unlistedFailedRun = failedRuns.isEmpty ? wire.failedRun.nonEmpty : nil
   }
 
@@ -148,6 +149,7 @@ extension NodeReport.Role {
     wire.isRepairUnproven = isRepairUnproven
     wire.failedRun = failedRuns.first ?? unlistedFailedRun ?? ""
     wire.failedRuns = failedRuns
+    wire.timedOutRuns = timedOutRuns
     wire.muteStandbys = muteStandbys
     let new: Set<IPAddress> = Set(newAddresses)
     wire.newAddresses = addresses.indices.filter { new.contains(addresses[$0]) }.map(UInt32.init)

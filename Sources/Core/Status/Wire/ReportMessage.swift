@@ -118,6 +118,7 @@ extension NodeReport {
     for (index, role) in roles.enumerated() {
       report.roles[index].fault = role.fault.map(Self.short)
       report.roles[index].failedRuns = role.failedRuns.prefix(Self.maxTrackers).map(Self.short)
+      report.roles[index].timedOutRuns = role.timedOutRuns.prefix(Self.maxTrackers).map(Self.short)
       report.roles[index].unlistedFailedRun = role.unlistedFailedRun.map(Self.short)
       report.roles[index].reachability?.detail = role.reachability?.detail.map(Self.short)
     }

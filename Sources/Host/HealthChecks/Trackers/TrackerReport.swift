@@ -154,8 +154,11 @@ extension TrackerReport {
     return "it is recovering, and has passed \(successes) of the \(rise) checks that `rise` requires"
   }
 
+  /// Whether the last check has timed out.
+  public var hasTimedOut: Bool { verdict == .timeout }
+
   /// Whether the last check has timed out, and the one before it has not failed.
-  var hasUnconfirmedTimeout: Bool { verdict == .timeout && failures == 1 }
+  var hasUnconfirmedTimeout: Bool { hasTimedOut && failures == 1 }
 
   /// Whether this report has nothing new for vipd but its counters, and those of `earlier` are recent enough.
   func repeats(_ earlier: TrackerReport) -> Bool {

@@ -47,6 +47,28 @@ struct NewEvidenceTests {
     }
   }
 
+  @Test("The holder's timeout excuses the successor's timeout, but not its failure")
+  func timeoutOfHolder() async throws {
+    let file = ClusterFile(
+      trackers: [
+        "app": "script: [/bin/sh, -c, 'if [ -e /run/busy ]; then sleep 5; fi; [ ! -e /run/broken ]'], "
+          + "interval: 1h, timeout: 1s, fall: 30"
+      ], more: ["preempt: false"])
+    try await Cluster.with(file, on: .lan(nodes: 2)) { cluster in
+      try cluster.command("wait", "--timeout", "30s", on: "n1")
+      try cluster["n1"].perform("touch /run/busy")
+      try cluster["n2"].perform("touch /run/broken")
+      // Only the second request can know of the holder's timeout from its beginning.
+      for _ in 1...2 {
+        let drain = try cluster["n1"].ask("/v1/drain", method: "POST")
+        #expect(drain.status == 422 && drain.text.contains("the last run of app has failed"), "\(drain)")
+        try await cluster.wait(until: "n1's run has timed out") { try cluster.status("n1").trackers[0].isFalling }
+      }
+      try cluster["n2"].perform("touch /run/busy")
+      try await cluster.expectMove { try cluster.command("drain", on: "n1") }
+    }
+  }
+
   @Test("A port that has closed since the last survey stops a drain")
   func closedSinceSurvey() async throws {
     let file = ClusterFile(more: ["verify: {tcp: 80, failover: true}", "preempt: false"])
