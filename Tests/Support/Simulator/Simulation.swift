@@ -111,10 +111,11 @@ public struct Simulation: Sendable {
   }
 
   private var earliestDeadline: (time: Instant, host: Int)? {
-    // Through a buffer, because an array would copy each host.
-    hosts.withUnsafeBufferPointer { hosts in
+    // Through a pointer, because an array or a buffer would copy each host.
+    hosts.withUnsafeBufferPointer { buffer in
+      guard let hosts = buffer.baseAddress else { return nil }
       var earliest: (time: Instant, host: Int)?
-      for index in hosts.indices {
+      for index in buffer.indices {
         guard hosts[index].hasPower, !hosts[index].isFrozen, !hosts[index].isSpinning, let due = hosts[index].due else {
           continue
         }
