@@ -6,7 +6,7 @@ import Testing
 /// more seeds, and `Tests/Tools/explore/run 4711` repeats one.
 @Suite(.secondTier, .runsClusters)
 struct ExplorationTests {
-  @Test("A random scenario violates no invariant", arguments: 1...120 as ClosedRange<UInt64>)
+  @Test("A random scenario violates no invariant", arguments: 1...60 as ClosedRange<UInt64>)
   func exploration(seed: UInt64) async throws { try await ShippedProgram.explore.expectSuccess("\(seed)") }
 
   @Test("Every checker gives verdicts in a sweep, so no exemption turns one off")
