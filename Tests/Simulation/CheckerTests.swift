@@ -13,15 +13,19 @@ struct CheckerHarness {
   let addresses: [VirtualAddress]
   let blueprint: Blueprint
 
-  /// - Parameter thirdPriority: adds the node c.
-  init(preempt: String = "true", more: String = "", thirdPriority: Int? = nil) throws {
+  /// - Parameters:
+  ///   - thirdPriority: adds the node c.
+  ///   - hasTwoNetworks: puts the address on a second network of a and b.
+  init(preempt: String = "true", more: String = "", thirdPriority: Int? = nil, hasTwoNetworks: Bool = false) throws {
+    let address = hasTwoNetworks ? "10.0.1.9/24" : "10.0.0.9/24"
+    let more = hasTwoNetworks ? "address-interface eth1 \(more)" : more
     let members = "a:200,b:100" + (thirdPriority.map { ",c:\($0)" } ?? "")
     let scenario = try Scenario(
       text: """
-        node a 10.0.0.1
-        node b 10.0.0.2
+        node a 10.0.0.1 \(hasTwoNetworks ? "eth1 10.0.1.1" : "")
+        node b 10.0.0.2 \(hasTwoNetworks ? "eth1 10.0.1.2" : "")
         \(thirdPriority == nil ? "" : "node c 10.0.0.3")
-        router r vrid 1 addresses 10.0.0.9/24 members \(members) preempt \(preempt) track t:-150 \(more)
+        router r vrid 1 addresses \(address) members \(members) preempt \(preempt) track t:-150 \(more)
         client laptop
         """)
     blueprint = scenario.blueprint
@@ -223,6 +227,19 @@ struct CheckerTests {
       (60, [.incident(.on(network: "eth0", .linkDown("a")))]), (takeover, harness.rises("b")), (120, []),
     ]
     #expect(harness.violations(of: NetworkChecker(), steps).count == violations)
+  }
+
+  @Test(
+    "A holder may leave with its private link only if an attacker has advertised for its dead peer",
+    arguments: [(10, 1), (65, 0)])
+  func forgedPeer(_ attack: Int, _ violations: Int) throws {
+    var harness = try CheckerHarness(hasTwoNetworks: true)
+    let steps: [(Int, [TraceEvent])] = [
+      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (59, []),
+      (60, [.incident(.crash("b"))]), (attack, [.incident(.attack(packets: 1, within: .seconds(1)))]),
+      (70, [.incident(.on(network: "eth0", .linkDown("a")))] + harness.yields("a", to: "b")), (120, []),
+    ]
+    #expect(harness.violations(of: NetworkChecker(), steps.sorted { $0.0 < $1.0 }).count == violations)
   }
 
   @Test("A split brain that outlasts the repair of a network is reported", arguments: [(71, 0), (72, 1)])

@@ -17,6 +17,9 @@ extension ClusterModel {
     return nodes.allSatisfy { $0.hasLink && $0.downLinks.isEmpty && !$0.hasManualAddresses }
   }
 
+  /// Whether an attacker has advertised in an absent node's name, so that it seems to run keepalived now.
+  func seemsReplaced(_ node: NodeModel) -> Bool { node.linkedPeriods.last?.end.map { $0 < forgeryEnd } ?? false }
+
   /// Whether a node is short of CPU time.
   public var isStalled: Bool { time < stalledUntil }
 

@@ -129,7 +129,7 @@ struct HandOverChecker: Checker {
     let hasUnheardBetterPeer = configuration.families[0].peers.contains { peer in
       guard let node = model[peer.node], let priority = peer.healthyPriority else { return false }
       let repliesWithoutVipd = node.hasPower && node.hasLink && !node.isRunning
-      let seemsReplaced: Bool = node.linkedPeriods.last?.end.map { $0 < model.forgeryEnd } ?? false
+      let seemsReplaced: Bool = model.seemsReplaced(node)
       return priority.rawValue > best && repliesWithoutVipd && (seemsReplaced || !model.haveMet(holder, node))
     }
     guard hasUnheardBetterPeer else { return nil }

@@ -82,9 +82,13 @@ struct NetworkChecker: Checker {
     guard !holders.contains(where: { model.reachesClients($0, on: network) }),
       !holders.contains(where: { model.hasLink($0, on: network) })
     else { return nil }
-    let candidates = model.nodes.filter {
+    let candidates = model.nodes.filter { node in
+      // Beside keepalived, a node takes part only on VRRP's own network.
+      guard node.hasLink || !model.nodes.contains(where: { $0.name != node.name && model.seemsReplaced($0) }) else {
+        return false
+      }
       // A node with priority 1 need not take over, because it looks no better than a holder that has lost its network.
-      model.effectivePriority($0, vrid).map { $0 > 1 } ?? false && model.reachesClients($0, on: network)
+      return model.effectivePriority(node, vrid).map { $0 > 1 } ?? false && model.reachesClients(node, on: network)
     }
     guard !candidates.isEmpty else { return nil }
     return (
