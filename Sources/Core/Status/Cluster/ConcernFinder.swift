@@ -36,6 +36,8 @@ struct ConcernFinder {
 
   private var holder: String? { election.holders.first }
 
+  private var holderRole: NodeReport.Role? { members.first { $0.node == holder }?.role }
+
   private func concerns(of member: ReportedRole) -> [Concern] {
     let role: NodeReport.Role = member.role
     let port: String = election.verifiedPortInWords
@@ -59,9 +61,7 @@ struct ConcernFinder {
   }
 
   private func isShared(_ check: String, by member: ReportedRole) -> Bool {
-    guard member.node != holder, let holderRole = members.first(where: { $0.node == holder })?.role else {
-      return false
-    }
+    guard member.node != holder, let holderRole else { return false }
     // A busy holder may still serve its clients, so its timeout excuses only another timeout.
     let excused: [String] = holderRole.timedOutRuns.contains(check) ? member.role.timedOutRuns : holderRole.failedRuns
     return excused.contains(check)
@@ -101,7 +101,6 @@ struct ConcernFinder {
   /// Where a standby's report conflicts with the holder's.
   private func mismatches(of member: ReportedRole) -> [Concern] {
     guard let holder, member.node != holder else { return [] }
-    let holderRole: NodeReport.Role? = members.first { $0.node == holder }?.role
     // Right after a move, the new holder's advertisement arrives before the reports are updated.
     let isSettled: Bool = election.holders.count == 1 && holderRole?.state != .backup && cluster.haveReportsSettled
     var concerns: [Concern] = []

@@ -127,7 +127,8 @@ public struct FileLedger: Sendable {
     case .unreadable(let problems): return .lacksFiles(problems)
     case .edited(let edit):
       guard edit.node != nil else { return .failsWithoutNode }
-      let isRefused: Bool = edit.rejection != nil || refusals.contains { $0.file == edit.file && !$0.isOverruled }
+      let hasFailedTrial: Bool = refusals.contains { $0.file == edit.file && !$0.isOverruled }
+      let isRefused: Bool = edit.rejection != nil || hasFailedTrial
       return isRefused ? .appliesRefusedFile : .appliesUntriedFile
     }
   }
