@@ -379,7 +379,7 @@ extension Simulation {
     if !isRoutine { hosts[node].isSpinning = false }
     let directives = hosts[node].vipd?.handle(event, at: now) ?? []
     if let observer = Self.observer, let vipd = hosts[node].vipd { observer.record(directives, of: vipd, at: now) }
-    traceState(of: node)
+    hosts[node].traceState(into: &trace)
     let isRoutine = isRoutine && !directives.contains(where: \.isTransition)
     // As in the daemon, reports come last.
     for directive in directives where !directive.canWait { perform(directive, on: node, isRoutine: isRoutine) }
@@ -441,45 +441,6 @@ extension Simulation {
         handle(.udpRefused(hasFirewall), on: node)
       default: break
       }
-    }
-  }
-
-  /// Traces what the checkers cannot work out from a node's inputs.
-  private mutating func traceState(of node: Int) {
-    guard let routers = hosts[node].vipd?.routers else { return }
-    let name = hosts[node].name
-    var dampedUntil: [VRID: Instant] = [:]
-    var unrepaired: Set<VRID> = []
-    var unrouted: Set<VRID> = []
-    var hasOwnTrouble = false
-    for index in routers.indices {
-      let vrid = routers[index].vrid
-      dampedUntil[vrid] = routers[index].participation.dampingEnd
-      if routers[index].participation.isRepairUnproven { unrepaired.insert(vrid) }
-      if !routers[index].routeGaps.isEmpty { unrouted.insert(vrid) }
-      if routers[index].hasOwnTrouble { hasOwnTrouble = true }
-      let isDemoted = routers[index].participation.demotion != nil
-      if hosts[node].vipd?.conditions.isStarted == true, isDemoted != hosts[node].demotions.contains(vrid) {
-        hosts[node].demotions.formSymmetricDifference([vrid])
-        trace.append(.noticed(name, .demoted(vrid, isDemoted)))
-      }
-      let step = routers[index].election.phase.handover?.step
-      guard step != hosts[node].handovers[vrid] else { continue }
-      hosts[node].handovers[vrid] = step
-      let isTransferring = routers[index].election.phase.handover?.isTransferring == true
-      trace.append(.handover(name, vrid, isPreparing: step != nil && !isTransferring, isTransferring: isTransferring))
-    }
-    if exchange(&hosts[node].dampedUntil, with: dampedUntil) != dampedUntil {
-      trace.append(.noticed(name, .damped(dampedUntil)))
-    }
-    if exchange(&hosts[node].unrepaired, with: unrepaired) != unrepaired {
-      trace.append(.noticed(name, .unrepaired(unrepaired)))
-    }
-    if exchange(&hosts[node].unrouted, with: unrouted) != unrouted {
-      trace.append(.noticed(name, .unrouted(unrouted)))
-    }
-    if exchange(&hosts[node].hasOwnTrouble, with: hasOwnTrouble) != hasOwnTrouble {
-      trace.append(.noticed(name, .ownTrouble(hasOwnTrouble)))
     }
   }
 
@@ -568,14 +529,6 @@ extension Simulation {
     if let deadline = helper.deadline, deadline != old.deadline {
       queue.add(.helperDeadline(vrid, node: node), at: max(deadline, now))
     }
-  }
-}
-
-extension RouterController {
-  /// See ``TraceEvent/Notice/ownTrouble(_:)``.
-  fileprivate var hasOwnTrouble: Bool {
-    blocker == .firewall || !participation.ignoredTrackers.isEmpty || election.phase.isBackingOff
-      || participation.demotion != nil
   }
 }
 
