@@ -4,7 +4,7 @@ import Testing
 @testable import SimulatedScenarios
 @testable import Simulator
 
-/// A node's word about its damping or its route excuses a missing failback only as far as the model's facts bear it out.
+/// A node's damping, route, or Swarm excuses a missing failback only as far as the model's facts bear it out.
 struct ExcuseTests {
   @Test(
     "A failback delay may be as long as the node's failures allow",
@@ -35,5 +35,36 @@ struct ExcuseTests {
       (4, end.map { [.incident($0)] } ?? []), (60, []),
     ]
     #expect(harness.violations(of: AgreementChecker(), steps).isEmpty == (end == nil))
+  }
+
+  @Test(
+    "Only a manager may wait 30 s before its failback",
+    arguments: [(true, 30, true), (true, 31, false), (false, 11, false)])
+  func rejoinDelay(isSwarm: Bool, seconds: Int, isAllowed: Bool) throws {
+    var harness = try CheckerHarness(preempt: "default", more: membership(isSwarm: isSwarm))
+    let rejoin: [TraceEvent] = [false, true].map { .noticed("a", .tracker("membership", isUp: $0)) }
+    let claim = TraceEvent.noticed("a", .damped([harness.vrid: Instant(sinceBoot: .seconds(100 + seconds))]))
+    let steps = [(0, harness.starts("a")), (100, rejoin + [claim])]
+    #expect(harness.violations(of: DampingChecker(), steps).isEmpty == isAllowed)
+  }
+
+  @Test(
+    "A check excuses a node only if it asks for the Swarm, and only while it is down",
+    arguments: [(true, false, true), (true, true, false), (false, false, false)])
+  func outsideSwarm(isSwarm: Bool, hasRejoined: Bool, isAllowed: Bool) throws {
+    var harness = try CheckerHarness(more: membership(isSwarm: isSwarm))
+    let results: [TraceEvent] = [
+      .noticed("a", .tracker("membership", isUp: false)), .noticed("b", .tracker("membership", isUp: true)),
+    ]
+    let steps = [
+      (0, harness.starts("a") + harness.starts("b") + results), (3, harness.rises("b")),
+      (4, [.noticed("a", .tracker("membership", isUp: hasRejoined))]), (60, []),
+    ]
+    #expect(harness.violations(of: AgreementChecker(), steps).isEmpty == isAllowed)
+  }
+
+  /// A polled check whose weight leaves a as the better node.
+  private func membership(isSwarm: Bool) -> String {
+    "track membership:-10\ncheck membership every 5s rise 1 fall 1\n" + (isSwarm ? "quorum membership" : "")
   }
 }
