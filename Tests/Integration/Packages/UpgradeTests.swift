@@ -58,11 +58,14 @@ struct UpgradeTests {
         try hosts[2].must("vipctl", "drain", "--for", "1h")
         try await waitUntilSettled(hosts, on: "n2")
         for host in hosts {
-          let moves = try history(of: host)
+          var moves = try history(of: host)
+          // Version 0.14 does not know the address of a move.
+          if package == previousPackage { for index in moves.indices { moves[index].addresses = [] } }
           let remaining = try #require(try hosts[2].status().drain?.remaining)
           try await replaceVersion(on: host, with: package, in: hosts, holder: "n2")
 
-          #expect(try moves.last?.to == "n2" && history(of: host) == moves)
+          #expect(moves.last?.to == "n2")
+          #expect(try history(of: host) == moves)
           #expect(try hosts[1].status().virtualRouters.first?.isPinned == true)
           let stillRemaining = try #require(try hosts[2].status().drain?.remaining)
           #expect(stillRemaining < remaining && stillRemaining > .seconds(1800))
