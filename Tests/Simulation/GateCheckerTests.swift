@@ -94,7 +94,7 @@ struct GateCheckerTests {
     #expect(asked.examination.transcript.text == unasked.examination.transcript.text)
   }
 
-  /// Judges a forced drain as if the gate had admitted it.
+  /// Judges a forced drain or a reload as if the gate had admitted it.
   private struct OpenGate: Checker {
     var checker = GateChecker()
     var verdicts: Int { checker.verdicts }
@@ -102,7 +102,10 @@ struct GateCheckerTests {
     mutating func observe(_ step: Step, _ model: ClusterModel) -> [String] { checker.observe(step, model) }
 
     mutating func anticipate(_ incident: ExternalEvent, in simulation: Simulation, _ model: ClusterModel) -> [String] {
-      guard case .drain = incident else { return [] }
+      switch incident {
+      case .drain, .reload: break
+      default: return []
+      }
       var copy = simulation
       copy.cancelIncidents()
       return checker.outages(after: incident, in: copy, model)
@@ -133,6 +136,24 @@ struct GateCheckerTests {
         """)
     let violations = scenario.run(detail: .nothing, checkers: [OpenGate()]).examination.violations
     #expect(violations.map(\.words) == (isViolation ? ["VRID 1 ends on b, which does not serve: closedPort"] : []))
+  }
+
+  @Test(
+    "A reload may leave the address to nobody only beside a host that is up, and whose vipd the holder has never met",
+    arguments: [("at 0s: kill b", false), ("at 10s: kill b", true), ("at 0s: crash b", true)])
+  func unknownHost(event: String, isViolation: Bool) throws {
+    let scenario = try Scenario(
+      text: """
+        node a 10.0.0.1
+        node b 10.0.0.2
+        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100
+        at 0s: start a b
+        \(event)
+        at 20s: reload a r without a
+        end 21s
+        """)
+    let violations = scenario.run(detail: .nothing, checkers: [OpenGate()]).examination.violations
+    #expect(violations.map(\.words) == (isViolation ? ["VRID 1 ends on no node"] : []))
   }
 
   @Test(

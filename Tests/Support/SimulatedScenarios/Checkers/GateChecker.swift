@@ -142,7 +142,19 @@ struct GateChecker: Checker {
       }
     }
     admittedMoves += services.count { $0.holders != before.holders(of: $0.vrid) }
+    services.removeAll { $0.holders.isEmpty && leavesToUnknownHost(incident, $0.vrid, model) }
     return services.filter { !$0.isUp }.map(\.description)
+  }
+
+  /// Whether a reload leaves the addresses to a host that is up, but on which the holder has never met a vipd. That
+  /// host looks like a standby with keepalived. Limits.md
+  private func leavesToUnknownHost(_ incident: ExternalEvent, _ vrid: VRID, _ model: ClusterModel) -> Bool {
+    guard case .reload(let name, _) = incident, let holder = model[name] else { return false }
+    let peers: [NodeModel] = holder.configuration(of: vrid)?.families[0].peers.compactMap { model[$0.node] } ?? []
+    return peers.contains { peer in
+      let repliesWithoutVipd: Bool = peer.hasPower && peer.hasLink && !peer.isRunning
+      return repliesWithoutVipd && !model.haveMet(holder, peer)
+    }
   }
 
   /// Where the addresses of a virtual router are, and what was wrong with each node when the gate admitted the command.
