@@ -233,13 +233,16 @@ struct CheckerTests {
     "A holder may leave with its private link only if an attacker has advertised for its dead peer",
     arguments: [(10, 1), (65, 0)])
   func forgedPeer(_ attack: Int, _ violations: Int) throws {
-    var harness = try CheckerHarness(hasTwoNetworks: true)
-    let steps: [(Int, [TraceEvent])] = [
-      (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (59, []),
-      (60, [.incident(.crash("b"))]), (attack, [.incident(.attack(packets: 1, within: .seconds(1)))]),
-      (70, [.incident(.on(network: "eth0", .linkDown("a")))] + harness.yields("a", to: "b")), (120, []),
-    ]
-    #expect(harness.violations(of: NetworkChecker(), steps.sorted { $0.0 < $1.0 }).count == violations)
+    for checker in [NetworkChecker(), AgreementChecker(), BlockedVRRPChecker()] as [any Checker] {
+      var harness = try CheckerHarness(hasTwoNetworks: true)
+      let linkLoss: [TraceEvent] = [.incident(.on(network: "eth0", .linkDown("a"))), .noticed("a", .link(isUp: false))]
+      let steps: [(Int, [TraceEvent])] = [
+        (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (59, []),
+        (60, [.incident(.crash("b"))]), (attack, [.incident(.attack(packets: 1, within: .seconds(1)))]),
+        (70, linkLoss + harness.yields("a", to: "b")), (120, []),
+      ]
+      #expect(harness.violations(of: checker, steps.sorted { $0.0 < $1.0 }).count == violations, "\(checker.name)")
+    }
   }
 
   @Test("A split brain that outlasts the repair of a network is reported", arguments: [(71, 0), (72, 1)])

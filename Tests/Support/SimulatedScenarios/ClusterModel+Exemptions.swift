@@ -20,6 +20,9 @@ extension ClusterModel {
   /// Whether an attacker has advertised in an absent node's name, so that it seems to run keepalived now.
   func seemsReplaced(_ node: NodeModel) -> Bool { node.linkedPeriods.last?.end.map { $0 < forgeryEnd } ?? false }
 
+  /// Whether a node may take a peer for keepalived. It then takes part only on VRRP's own network.
+  func suspectsKeepalived(_ node: NodeModel) -> Bool { nodes.contains { $0.name != node.name && seemsReplaced($0) } }
+
   /// Whether a node is short of CPU time.
   public var isStalled: Bool { time < stalledUntil }
 

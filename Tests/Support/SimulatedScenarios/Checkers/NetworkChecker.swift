@@ -83,10 +83,7 @@ struct NetworkChecker: Checker {
       !holders.contains(where: { model.hasLink($0, on: network) })
     else { return nil }
     let candidates = model.nodes.filter { node in
-      // Beside keepalived, a node takes part only on VRRP's own network.
-      let suspectsKeepalived: Bool = model.nodes.contains { peer in peer.name != node.name && model.seemsReplaced(peer)
-      }
-      if suspectsKeepalived, !node.hasLink { return false }
+      if model.suspectsKeepalived(node), !node.hasLink { return false }
       // A node with priority 1 need not take over, because it looks no better than a holder that has lost its network.
       return model.effectivePriority(node, vrid).map { $0 > 1 } ?? false && model.reachesClients(node, on: network)
     }
