@@ -7,13 +7,21 @@ import Testing
 struct GateCheckerTests {
   private static let commands: [String] = ["drain a", "move a b", "reload a r without a"]
 
-  /// Gives the command at 8.5 s, which is between two regular port surveys, and between two runs of the check.
-  private func checker(after events: String = "", _ command: String, more: String = "") throws -> GateChecker {
-    let scenario = try Scenario(
+  private func pair(options: String = "", script: String) throws -> Scenario {
+    try Scenario(
       text: """
         node a 10.0.0.1
         node b 10.0.0.2
-        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 preempt true track site:-150 \(more)
+        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 \(options)
+        \(script)
+        """)
+  }
+
+  /// Gives the command at 8.5 s, which is between two regular port surveys, and between two runs of the check.
+  private func checker(after events: String = "", _ command: String, more: String = "") throws -> GateChecker {
+    let scenario = try pair(
+      options: "preempt true track site:-150 \(more)",
+      script: """
         check site every 7s rise 1 fall 3
         client laptop
         at 0s: route a up
@@ -80,11 +88,8 @@ struct GateCheckerTests {
 
   @Test("Asking the gate does not change the run")
   func runIsUnchanged() throws {
-    let scenario = try Scenario(
-      text: """
-        node a 10.0.0.1
-        node b 10.0.0.2
-        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100
+    let scenario = try pair(
+      script: """
         at 0s: start a b
         at 6s: drain a
         end 8s
@@ -123,11 +128,9 @@ struct GateCheckerTests {
       ("at 19.8s: cut b > a ipv4", false), ("at 19.8s: cut b > a ipv6", true),
     ])
   func exemptions(events: String, isViolation: Bool) throws {
-    let scenario = try Scenario(
-      text: """
-        node a 10.0.0.1
-        node b 10.0.0.2
-        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 preempt true demotion 101
+    let scenario = try pair(
+      options: "preempt true demotion 101",
+      script: """
         at 0s: start a b
         \(events)
         at 19.9s: port b down
@@ -142,11 +145,8 @@ struct GateCheckerTests {
     "A reload may leave the address to nobody only beside a host that is up, and whose vipd the holder has never met",
     arguments: [("at 0s: kill b", false), ("at 10s: kill b", true), ("at 0s: crash b", true)])
   func unknownHost(event: String, isViolation: Bool) throws {
-    let scenario = try Scenario(
-      text: """
-        node a 10.0.0.1
-        node b 10.0.0.2
-        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100
+    let scenario = try pair(
+      script: """
         at 0s: start a b
         \(event)
         at 20s: reload a r without a
@@ -165,11 +165,9 @@ struct GateCheckerTests {
       ("at 6s: move a b\nat 9s: route b up\nat 10s: move b a\nat 14s: route b down", false),
     ])
   func routeBesideHooks(events: String, isViolation: Bool) throws {
-    let scenario = try Scenario(
-      text: """
-        node a 10.0.0.1
-        node b 10.0.0.2
-        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100 preempt true notify start 2s stop 2s
+    let scenario = try pair(
+      options: "preempt true notify start 2s stop 2s",
+      script: """
         at 0s: route a up
         at 0s: start a b
         \(events)

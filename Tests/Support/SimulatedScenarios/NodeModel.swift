@@ -90,6 +90,9 @@ public struct NodeModel: Sendable {
   /// Whether vipd cannot control the kernel's addresses: it is frozen or hung, or was killed and has left them.
   var lacksControl: Bool { isFrozen || isHanging || hasOrphanedAddresses }
 
+  /// Whether the host answers probes, although no VRRP daemon runs on it.
+  var repliesWithoutVipd: Bool { hasPower && hasLink && !isRunning }
+
   /// Whether a fault on this node is still in progress, so that the election may not be over.
   var isDisturbed: Bool { lacksControl || hasOwnTrouble || !downLinks.isEmpty }
 

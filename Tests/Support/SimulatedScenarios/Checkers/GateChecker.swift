@@ -151,10 +151,7 @@ struct GateChecker: Checker {
   private func leavesToUnknownHost(_ incident: ExternalEvent, _ vrid: VRID, _ model: ClusterModel) -> Bool {
     guard case .reload(let name, _) = incident, let holder = model[name] else { return false }
     let peers: [NodeModel] = holder.configuration(of: vrid)?.families[0].peers.compactMap { model[$0.node] } ?? []
-    return peers.contains { peer in
-      let repliesWithoutVipd: Bool = peer.hasPower && peer.hasLink && !peer.isRunning
-      return repliesWithoutVipd && !model.haveMet(holder, peer)
-    }
+    return peers.contains { $0.repliesWithoutVipd && !model.haveMet(holder, $0) }
   }
 
   /// Where the addresses of a virtual router are, and what was wrong with each node when the gate admitted the command.

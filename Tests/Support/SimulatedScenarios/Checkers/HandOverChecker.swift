@@ -128,9 +128,8 @@ struct HandOverChecker: Checker {
     else { return nil }
     let hasUnheardBetterPeer = configuration.families[0].peers.contains { peer in
       guard let node = model[peer.node], let priority = peer.healthyPriority else { return false }
-      let repliesWithoutVipd = node.hasPower && node.hasLink && !node.isRunning
       let seemsReplaced: Bool = model.seemsReplaced(node)
-      return priority.rawValue > best && repliesWithoutVipd && (seemsReplaced || !model.haveMet(holder, node))
+      return priority.rawValue > best && node.repliesWithoutVipd && (seemsReplaced || !model.haveMet(holder, node))
     }
     guard hasUnheardBetterPeer else { return nil }
     let interval = configuration.interval.duration
