@@ -44,7 +44,7 @@ import TextOutput
 
   @Flag(
     help: """
-      Run the soak test instead, which takes about 20 minutes and ignores the options above. \
+      Run the soak test instead, which takes about 25 minutes and ignores the options above. \
       Exits with 1 if any process of vipd keeps growing.
       """)
   var soak = false

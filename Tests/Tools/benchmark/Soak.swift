@@ -87,10 +87,12 @@ struct Soak {
     defer { progress.end() }
     for round in 1...rounds {
       for node in nodes {
+        // The moves mostly wait for checks, which leaves time for the requests.
+        async let requests: Int = Self.requestStatus(of: node)
         try await move(to: node, byCommand: round.isMultiple(of: Self.roundsPerCommand))
         try await failCheck(on: node)
+        report.statusRequests += try await requests
         try reload(node)
-        try requestStatus(of: node)
       }
       if round == Self.warmUpRounds { try checkAlerts() }
       let isWarm = round > Self.warmUpRounds
@@ -121,17 +123,17 @@ struct Soak {
   private mutating func reload(_ node: TestbedNode) throws {
     report.reloads += 1
     _ = try node.write(Self.clusterFile(revision: report.reloads), toRun: "rehearsal/vipd.yaml")
-    try request("POST", "/v1/reload", on: node)
+    try Self.request("POST", "/v1/reload", on: node)
   }
 
-  private mutating func requestStatus(of node: TestbedNode) throws {
-    for path in ["/v1/status", "/", "/v1/history", "/metrics"] {
-      try request("GET", path, on: node)
-      report.statusRequests += 1
-    }
+  /// - Returns: The number of requests.
+  private static func requestStatus(of node: TestbedNode) throws -> Int {
+    let paths: [String] = ["/v1/status", "/", "/v1/history", "/metrics"]
+    for path in paths { try request("GET", path, on: node) }
+    return paths.count
   }
 
-  private func request(_ method: String, _ path: String, on node: TestbedNode) throws {
+  private static func request(_ method: String, _ path: String, on node: TestbedNode) throws {
     let response = try node.ask(path, method: method)
     guard response.status == 200 else { throw TestbedError("\(node.name): \(method) \(path)", cause: response.text) }
   }
