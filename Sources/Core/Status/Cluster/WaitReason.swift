@@ -1,6 +1,6 @@
 import Failover
 
-/// Why the next node must not be taken away yet. `vipctl wait` returns once there is no such reason.
+/// Why the addresses cannot do without another node yet. `vipctl wait` returns once there is no such reason.
 public enum WaitReason: Sendable, Hashable {
   case drained
   /// It is not known yet whether this node is alive and healthy.

@@ -3,7 +3,7 @@ import HostTools
 import Status
 import TextOutput
 
-/// vipctl wait: returns when the next node may be taken away.
+/// vipctl wait: returns when the addresses can do without another node.
 struct WaitCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "wait", abstract: "Wait until the addresses can do without another node.",
