@@ -102,8 +102,10 @@ struct CloudScriptTests {
     try await withCloud(provider) { cluster, api in
       try await cluster.wait(until: "web1 has read the result") { api.log.contains(/(?s)owner 101.*idle/) }
       try await waitUntilAllIsWell(in: cluster)
-      try await cluster.restart("web1")
+      // This waits for the script's end, so any later request is from a run after the restart.
+      try cluster.command("wait", on: "web1")
       let earlierLog = api.log
+      try await cluster.restart("web1")
       try await cluster.wait(until: "the script has run again") { api.log != earlierLog }
       try await waitUntilAllIsWell(in: cluster)
       #expect(api.log.ranges(of: "accepted").count == 1, "\(api.log)")
