@@ -157,6 +157,26 @@ struct GateCheckerTests {
   }
 
   @Test(
+    "An unknown host does not excuse a third node that fails to take over",
+    arguments: [("crash c", false), ("freeze c", true)])
+  func unknownHostBesideThirdNode(event: String, isViolation: Bool) throws {
+    let scenario = try Scenario(
+      text: """
+        node a 10.0.0.1
+        node b 10.0.0.2
+        node c 10.0.0.3
+        router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100,c:50
+        at 0s: start a b c
+        at 0s: kill b
+        at 10s: \(event)
+        at 20s: reload a r without a
+        end 21s
+        """)
+    let violations = scenario.run(detail: .nothing, checkers: [OpenGate()]).examination.violations
+    #expect(violations.map(\.words) == (isViolation ? ["VRID 1 ends on no node"] : []))
+  }
+
+  @Test(
     "Beside hooks, a lost route is a fault unless a hook may have added or deleted it",
     arguments: [
       ("at 0s: route b up\nat 15s: route b down", true),

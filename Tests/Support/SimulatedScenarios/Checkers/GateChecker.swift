@@ -146,11 +146,13 @@ struct GateChecker: Checker {
     return services.filter { !$0.isUp }.map(\.description)
   }
 
-  /// Whether a reload leaves the addresses to a host that is up, but on which the holder has never met a vipd. That
-  /// host looks like a standby with keepalived. Limits.md
+  /// Whether a reload removes the holder, and its only standby is a host on which it has never met a vipd. That host
+  /// seems to run keepalived. Limits.md
   private func leavesToUnknownHost(_ incident: ExternalEvent, _ vrid: VRID, _ model: ClusterModel) -> Bool {
-    guard case .reload(let name, _) = incident, let holder = model[name] else { return false }
+    guard case .reload(let name, let configurations) = incident, let holder = model[name] else { return false }
+    guard !configurations.contains(where: { $0.vrid == vrid }) else { return false }
     let peers: [NodeModel] = holder.configuration(of: vrid)?.families[0].peers.compactMap { model[$0.node] } ?? []
+    guard peers.allSatisfy({ model.effectivePriority($0, vrid) == nil }) else { return false }
     return peers.contains { $0.repliesWithoutVipd && !model.haveMet(holder, $0) }
   }
 
