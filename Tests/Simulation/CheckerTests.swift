@@ -15,7 +15,7 @@ struct CheckerHarness {
 
   /// - Parameters:
   ///   - thirdPriority: adds the node c.
-  ///   - hasTwoNetworks: puts the address on a second network of a and b.
+  ///   - hasTwoNetworks: puts the address on a second network of all nodes.
   init(preempt: String = "true", more: String = "", thirdPriority: Int? = nil, hasTwoNetworks: Bool = false) throws {
     let address = hasTwoNetworks ? "10.0.1.9/24" : "10.0.0.9/24"
     let more = hasTwoNetworks ? "address-interface eth1 \(more)" : more
@@ -24,7 +24,7 @@ struct CheckerHarness {
       text: """
         node a 10.0.0.1 \(hasTwoNetworks ? "eth1 10.0.1.1" : "")
         node b 10.0.0.2 \(hasTwoNetworks ? "eth1 10.0.1.2" : "")
-        \(thirdPriority == nil ? "" : "node c 10.0.0.3")
+        \(thirdPriority == nil ? "" : "node c 10.0.0.3 \(hasTwoNetworks ? "eth1 10.0.1.3" : "")")
         router r vrid 1 addresses \(address) members \(members) preempt \(preempt) track t:-150 \(more)
         client laptop
         """)
@@ -242,6 +242,22 @@ struct CheckerTests {
         (70, linkLoss + harness.yields("a", to: "b")), (120, []),
       ]
       #expect(harness.violations(of: checker, steps.sorted { $0.0 < $1.0 }).count == violations, "\(checker.name)")
+    }
+  }
+
+  @Test(
+    "A forged peer excuses neither a third node that stays out, nor a split brain",
+    arguments: [(["c"], 0), ([], 1), (["a", "c"], 1)])
+  func forgedPeerBesideThirdNode(_ holders: [String], _ violations: Int) throws {
+    for checker in [AgreementChecker(), BlockedVRRPChecker()] as [any Checker] {
+      var harness = try CheckerHarness(thirdPriority: 50, hasTwoNetworks: true)
+      let linkLoss: [TraceEvent] = [.incident(.on(network: "eth0", .linkDown("a"))), .noticed("a", .link(isUp: false))]
+      let steps: [(Int, [TraceEvent])] = [
+        (0, ["a", "b", "c"].flatMap(harness.starts)), (3, harness.rises("a")), (59, []),
+        (60, [.incident(.crash("b"))]), (65, [.incident(.attack(packets: 1, within: .seconds(1)))]),
+        (70, linkLoss + harness.yields("a", to: "b") + holders.flatMap(harness.rises)), (120, []),
+      ]
+      #expect(harness.violations(of: checker, steps).count == violations, "\(checker.name)")
     }
   }
 

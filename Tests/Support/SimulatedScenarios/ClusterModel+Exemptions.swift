@@ -23,6 +23,14 @@ extension ClusterModel {
   /// Whether a node may take a peer for keepalived. It then takes part only on VRRP's own network.
   func suspectsKeepalived(_ node: NodeModel) -> Bool { nodes.contains { $0.name != node.name && seemsReplaced($0) } }
 
+  /// Whether the addresses have no holder, or a worse one, only because isolated nodes stay out for that reason.
+  func lacksOnlySuspiciousNodes(_ vrid: VRID) -> Bool {
+    let participants: [NodeModel] = nodes.filter { effectivePriority($0, vrid) != nil }
+    let missing: [NodeModel] = active(vrid).isEmpty ? participants : validHolders(vrid).compactMap { self[$0] }
+    guard active(vrid).count <= 1, !missing.isEmpty else { return false }
+    return missing.allSatisfy { isIsolated($0, vrid) && suspectsKeepalived($0) }
+  }
+
   /// Whether a node is short of CPU time.
   public var isStalled: Bool { time < stalledUntil }
 

@@ -36,7 +36,7 @@ struct AgreementChecker: Checker {
     }) {
       return []
     }
-    if model.nodes.contains(where: { model.isIsolated($0, vrid) && model.suspectsKeepalived($0) }) { return [] }
+    if model.lacksOnlySuspiciousNodes(vrid) { return [] }
     // Skip the check if an address owner (priority 255) was removed from a peer's configuration. It stays Active
     // regardless of whom the peers elect.
     if active.contains(where: {

@@ -37,7 +37,7 @@ struct BlockedVRRPChecker: Checker {
     }) {
       return nil
     }
-    if participants.contains(where: { model.isIsolated($0, vrid) && model.suspectsKeepalived($0) }) { return nil }
+    if model.lacksOnlySuspiciousNodes(vrid) { return nil }
     guard let first = participants.first, participants.allSatisfy({ model.areCompatible($0, first, vrid) }) else {
       return nil
     }
