@@ -229,35 +229,35 @@ struct CheckerTests {
     #expect(harness.violations(of: NetworkChecker(), steps).count == violations)
   }
 
+  /// What a checker reports if b dies at 60 s, and a then leaves with its private link.
+  ///
+  /// - Parameter successors: the nodes that become Active at that moment, in a cluster that also has c.
+  private func violations(of checker: any Checker, attack: Int, successors: [String]? = nil) throws -> [String] {
+    var harness = try CheckerHarness(thirdPriority: successors == nil ? nil : 50, hasTwoNetworks: true)
+    let linkLoss: [TraceEvent] = [.incident(.on(network: "eth0", .linkDown("a"))), .noticed("a", .link(isUp: false))]
+    let steps: [(Int, [TraceEvent])] = [
+      (0, harness.blueprint.nodes.map(\.name).flatMap(harness.starts)), (3, harness.rises("a")), (59, []),
+      (60, [.incident(.crash("b"))]), (attack, [.incident(.attack(packets: 1, within: .seconds(1)))]),
+      (70, linkLoss + harness.yields("a", to: "b") + (successors ?? []).flatMap(harness.rises)), (120, []),
+    ]
+    return harness.violations(of: checker, steps.sorted { $0.0 < $1.0 })
+  }
+
   @Test(
     "A holder may leave with its private link only if an attacker has advertised for its dead peer",
     arguments: [(10, 1), (65, 0)])
-  func forgedPeer(_ attack: Int, _ violations: Int) throws {
+  func forgedPeer(_ attack: Int, _ count: Int) throws {
     for checker in [NetworkChecker(), AgreementChecker(), BlockedVRRPChecker()] as [any Checker] {
-      var harness = try CheckerHarness(hasTwoNetworks: true)
-      let linkLoss: [TraceEvent] = [.incident(.on(network: "eth0", .linkDown("a"))), .noticed("a", .link(isUp: false))]
-      let steps: [(Int, [TraceEvent])] = [
-        (0, harness.starts("a") + harness.starts("b")), (3, harness.rises("a")), (59, []),
-        (60, [.incident(.crash("b"))]), (attack, [.incident(.attack(packets: 1, within: .seconds(1)))]),
-        (70, linkLoss + harness.yields("a", to: "b")), (120, []),
-      ]
-      #expect(harness.violations(of: checker, steps.sorted { $0.0 < $1.0 }).count == violations, "\(checker.name)")
+      #expect(try violations(of: checker, attack: attack).count == count, "\(checker.name)")
     }
   }
 
   @Test(
     "A forged peer excuses neither a third node that stays out, nor a split brain",
     arguments: [(["c"], 0), ([], 1), (["a", "c"], 1)])
-  func forgedPeerBesideThirdNode(_ holders: [String], _ violations: Int) throws {
+  func forgedPeerBesideThirdNode(_ successors: [String], _ count: Int) throws {
     for checker in [AgreementChecker(), BlockedVRRPChecker()] as [any Checker] {
-      var harness = try CheckerHarness(thirdPriority: 50, hasTwoNetworks: true)
-      let linkLoss: [TraceEvent] = [.incident(.on(network: "eth0", .linkDown("a"))), .noticed("a", .link(isUp: false))]
-      let steps: [(Int, [TraceEvent])] = [
-        (0, ["a", "b", "c"].flatMap(harness.starts)), (3, harness.rises("a")), (59, []),
-        (60, [.incident(.crash("b"))]), (65, [.incident(.attack(packets: 1, within: .seconds(1)))]),
-        (70, linkLoss + harness.yields("a", to: "b") + holders.flatMap(harness.rises)), (120, []),
-      ]
-      #expect(harness.violations(of: checker, steps).count == violations, "\(checker.name)")
+      #expect(try violations(of: checker, attack: 65, successors: successors).count == count, "\(checker.name)")
     }
   }
 

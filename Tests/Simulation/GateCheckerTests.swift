@@ -142,33 +142,21 @@ struct GateCheckerTests {
   }
 
   @Test(
-    "A reload may leave the address to nobody only beside a host that is up, and whose vipd the holder has never met",
-    arguments: [("at 0s: kill b", false), ("at 10s: kill b", true), ("at 0s: crash b", true)])
-  func unknownHost(event: String, isViolation: Bool) throws {
-    let scenario = try pair(
-      script: """
-        at 0s: start a b
-        \(event)
-        at 20s: reload a r without a
-        end 21s
-        """)
-    let violations = scenario.run(detail: .nothing, checkers: [OpenGate()]).examination.violations
-    #expect(violations.map(\.words) == (isViolation ? ["VRID 1 ends on no node"] : []))
-  }
-
-  @Test(
-    "An unknown host does not excuse a third node that fails to take over",
-    arguments: [("crash c", false), ("freeze c", true)])
-  func unknownHostBesideThirdNode(event: String, isViolation: Bool) throws {
+    "A reload may leave the address to nobody only if the only standby is a host on which the holder never met vipd",
+    arguments: [
+      ("at 0s: kill b", false), ("at 10s: kill b", true), ("at 0s: crash b", true),
+      ("at 0s: start c\nat 0s: kill b\nat 10s: crash c", false),
+      ("at 0s: start c\nat 0s: kill b\nat 10s: freeze c", true),
+    ])
+  func unknownHost(events: String, isViolation: Bool) throws {
     let scenario = try Scenario(
       text: """
         node a 10.0.0.1
         node b 10.0.0.2
         node c 10.0.0.3
         router r vrid 1 addresses 10.0.0.9/24 members a:200,b:100,c:50
-        at 0s: start a b c
-        at 0s: kill b
-        at 10s: \(event)
+        at 0s: start a b
+        \(events)
         at 20s: reload a r without a
         end 21s
         """)
